@@ -61,7 +61,7 @@ PKGS := libevent_core libprotobuf-c zlib liblz4 libzstd libpcre2-8 openssl
 PKGS += libcurl jose jansson rdkafka
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
-ifneq ($(filter e2e combined interop% upgrade pages packages perf% fuzz fuzz-save sim-chance format,$(GOALS)),)
+ifneq ($(filter e2e combined interop% upgrade pages packages perf% fuzz fuzz-save sim-chance format changed,$(GOALS)),)
 $(shell sh deploy/setup.sh build test $(if $(filter packages interop% perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) >&2)
 endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
@@ -85,13 +85,20 @@ PKG_LIBS   += -Wl,--start-group $(patsubst -lre2,-l:libre2.a,$(patsubst -labsl_%
 	-Wl,--end-group -lstdc++ -lm
 
 CPPFLAGS += -D_GNU_SOURCE -I. -I$(GEN) $(PKG_CFLAGS)
-CFLAGS   += -std=gnu11 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)/=
+CFLAGS   += -std=gnu11 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)=.
 # Compute as on x86, where char is signed and a * b + c is rounded twice.
 CFLAGS   += $(if $(filter x86_64%,$(shell $(CC) -dumpmachine 2>/dev/null)),,-fsigned-char -ffp-contract=off)
 LDFLAGS  += $(filter -fsanitize=address -fsanitize=undefined -fsanitize=thread,$(MODE)) -pie \
 	-Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code,--as-needed
 # Our functions must not replace those of the same name in a shared library: Jansson has json_object.
 LDFLAGS  += -Wl,--exclude-libs,libcommon.a:libbroker.a:libcontroller.a:libcli.a
+
+# ccache is used where it is installed and can write; CCACHE= turns it off.  No object contains the
+# checkout's path, so all checkouts share their objects.
+ifeq ($(origin CCACHE),undefined)
+CCACHE := $(shell { d=$$(ccache -k cache_dir) && mkdir -p "$$d" && test -w "$$d"; } 2>/dev/null && echo ccache)
+endif
+export CCACHE_NOHASHDIR := 1
 
 # ---- what there is -----------------------------------------------------------------------------
 
@@ -130,7 +137,7 @@ FUZZERS  := $(patsubst %.c,$(B)/%,$(FUZZ_C))
 pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstring $(word),$(t)),$(t))))),$(1))
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-mirror sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
-	quick test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror perf-share perf-sustained perf-metadata \
+	quick changed test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror perf-share perf-sustained perf-metadata \
 	sim-balancer perf-balance \
 	interop-mirror arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
@@ -178,18 +185,18 @@ gen: $(GEN_C) $(GEN_H) ## generate C from proto/
 $(B)/obj/$(GEN)/cluster/%.o: $(GEN)/cluster/%.c | $(GEN_H)
 	@mkdir -p $(@D)
 	$(call say,CC)
-	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) -w -MMD -MP -c -o $@ $<
+	$(Q)$(CCACHE) $(CC) $(CPPFLAGS) $(CFLAGS) -w -MMD -MP -c -o $@ $<
 
 $(B)/obj/%.o: %.c | $(GEN_H)
 	@mkdir -p $(@D)
 	$(call say,CC)
-	$(Q)$(CC) $(CPPFLAGS) $(CFLAGS) $(WARN) -MMD -MP -c -o $@ $<
+	$(Q)$(CCACHE) $(CC) $(CPPFLAGS) $(CFLAGS) $(WARN) -MMD -MP -c -o $@ $<
 
 # The C compiler's driver compiles the one C++ file, so CC alone chooses the toolchain.
 $(B)/obj/%.o: %.cc
 	@mkdir -p $(@D)
 	$(call say,CXX)
-	$(Q)$(CC) -I. $(RE2_CFLAGS) $(filter-out -std=%,$(CFLAGS)) -std=gnu++17 -fno-exceptions -fno-rtti \
+	$(Q)$(CCACHE) $(CC) -I. $(RE2_CFLAGS) $(filter-out -std=%,$(CFLAGS)) -std=gnu++17 -fno-exceptions -fno-rtti \
 		$(if $(is_clang),-fno-sanitize=function) -Wall -Wextra -Werror -MMD -MP -c -o $@ $<
 
 # Under the sanitizers a test program takes longer to optimize than to run.
@@ -272,7 +279,7 @@ wire_T  := $(call pick,$(filter $(B)/tests/wire/%,$(TESTS)))
 story_T := $(call pick,$(filter $(B)/tests/story/%,$(TESTS)))
 
 JOBS ?= $(shell nproc)
-# Tests of real processes mostly wait.  Each needs one of the port blocks of tests/e2e/lib/ports.py.
+# Tests of real processes mostly wait.  Without namespaces, each needs a port block of tests/e2e/lib/ports.py.
 # Sanitized nodes need more CPU, and one that starves for a second is fenced.
 JOBS_PER_CORE := $(if $(filter release debug,$(BUILD)),3,2)
 WAITING_JOBS ?= $(shell echo $$(($(JOBS_PER_CORE) * ($(JOBS) < 4 ? $(JOBS) : 4))))
@@ -293,9 +300,9 @@ interop: all ## clients and tools that others wrote, from their registries; T= p
 interop-mirror: all ## mirrors of Apache Kafka 4.4 and 2.8, with kills, a promotion and the way back
 	@TEST_TIMEOUT=7200 $(run) 1 $(call pick,$(wildcard tests/interop/kafka_mirror_*.py))
 upgrade: all ## the released version's clusters, directories and scripts with these programs
-	@BUILD=$(abspath $(B)) tests/upgrade/run.sh $(T)
+	@BUILD=$(abspath $(B)) WAITING_JOBS=$(WAITING_JOBS) tests/upgrade/run.sh $(T)
 pages: all ## every command in the pages, as a reader types it
-	@BUILD=$(abspath $(B)) tests/pages/run.py $(T)
+	@BUILD=$(abspath $(B)) tests/lib/isolate.sh --online tests/pages/run.py $(T)
 packages: deb ## what deploy/ brings onto machines: installed, upgraded, removed, loaded
 	@$(run) $(JOBS) $(call pick,$(wildcard tests/packages/*.py))
 arm64: $(B)/weir-sim ## cross-build; unit tests and simulator seeds under qemu-user; T= picks, SEEDS=
@@ -328,8 +335,8 @@ mutants: ## known bugs put back, one at a time: the simulator must find each; BU
 	@tests/sim/mutants/mutants.sh $(BUG)
 .PHONY: combined
 combined: all ## drawn sequences of operations on two real clusters: N= seeds from SEED= on; SHRINK=no
-	@BUILD=$(abspath $(B)) tests/combined/run.py --regressions --seed $(or $(SEED),1) --count $(or $(N),200) \
-		--jobs $(WAITING_JOBS) $(if $(filter no,$(SHRINK)),--no-shrink)
+	@BUILD=$(abspath $(B)) tests/lib/isolate.sh tests/combined/run.py --regressions --seed $(or $(SEED),1) \
+		--count $(or $(N),200) --jobs $(WAITING_JOBS) $(if $(filter no,$(SHRINK)),--no-shrink)
 .PHONY: chaos chaos-mutants
 chaos: all ## every plan of weir chaos: 300 faults or more, and no anomaly; T= picks plans
 	@BUILD=$(abspath $(B)) tests/chaos/run.py $(T)
@@ -343,6 +350,9 @@ fuzz-replay: $(FUZZERS) ## each fuzz target on its seeds in tests/fuzz/seeds
 
 quick: ## the check for every edit: lint, unit tests, scenes, 50 seeds, one real cluster
 	@env -u MAKEFLAGS -u MAKELEVEL tests/run.sh quick
+changed: ## the steps of tests/run.sh that your changes can affect; SINCE=commit, LIST=1 only names them
+	@env -u MAKEFLAGS $(MAKE) -j$(JOBS) BUILD=release all
+	@env -u MAKEFLAGS -u MAKELEVEL tests/lib/changed.py $(if $(LIST),--list) $(SINCE)
 test: ## install what is needed, build, run everything; ends with `N passed, N failed, N skipped`
 	tests/run.sh
 ci: ## what the project demands of every change
@@ -400,8 +410,7 @@ format: ## clang-format for .c files; long lines of headers are wrapped
 check: all tests tools ## everything compiles
 	@echo "1 passed, 0 failed, 0 skipped"
 test-syntax: gen ## the compiler's warnings about test programs and fuzz targets, without a build
-	@echo $(TEST_C) $(TESTLIB_C) $(call find_c,tests/fuzz) | \
-		xargs -n 16 -P $(JOBS) $(CC) $(CPPFLAGS) -std=gnu11 $(WARN) -fsyntax-only
+	@CC="$(CC)" CPPFLAGS="$(CPPFLAGS) $(WARN)" tests/lint/stamps.py syntax $(TEST_C) $(TESTLIB_C) $(call find_c,tests/fuzz)
 	@echo "1 passed, 0 failed, 0 skipped"
 
 run: all ## a local cluster: one controller and three brokers

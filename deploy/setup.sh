@@ -2,7 +2,7 @@
 # setup.sh SET... : installs the Debian packages that a set needs and that are not there yet.
 #   build  compiler and libraries       demo  what deploy/demo.sh runs     test  what tests/run.sh runs
 #   deb    what `make deb` needs        kafka what fetches and runs Apache Kafka, to compare with
-#   arm64  what `make arm64` needs      clients  Java, Go, Node and a browser, for the tests that use them
+#   arm64  what `make arm64` needs      clients  Java, Go and a browser, for the tests that use them
 # Asks apt only when something is missing; as root, or through sudo.  Says nothing when all is there.
 # Optional packages that cannot be installed are no error: the tests that need them are skipped.
 set -eu
@@ -14,13 +14,13 @@ demo="kcat"
 test="kcat python3 python3-confluent-kafka openssl clang procps libclang-rt-dev"
 # PACKAGE:COMMAND is not installed where the command exists: Go, Node and Java often come from elsewhere.
 # Versions of clang-format disagree, and 19 is the one that Debian 12 and 13 share.
-# Prometheus is absent because its package starts a service: tests/packages unpacks it into build/.
+# Prometheus is absent because its package starts a service: tests/packages unpacks it into a cache.
 # llvm has the symbolizer that puts function names into the reports of clang's sanitizers.
-test_optional="git:git ca-certificates llvm clang-format-19 clang-tidy cppcheck shellcheck mypy valgrind
+test_optional="git:git ccache ca-certificates llvm clang-format-19 clang-tidy cppcheck shellcheck mypy valgrind
 	strace iproute2 mount e2fsprogs btrfs-progs man-db mandoc zsh fish
-	python3-pip python3-yaml python3-kafka"
+	python3-pip python3-yaml python3-kafka npm:npm"
 # Without dbus-x11, Chromium's dependencies would install systemd and a system bus.
-clients_optional="default-jdk-headless:javac maven:mvn golang-go:go npm:npm
+clients_optional="default-jdk-headless:javac maven:mvn golang-go:go
 	chromium chromium-driver dbus-x11:dbus-daemon"
 
 deb="dpkg-dev"

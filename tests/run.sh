@@ -13,15 +13,19 @@
 #   asan     unit, wire, story and e2e under AddressSanitizer and UndefinedBehaviorSanitizer
 #   fuzz     the fuzz targets replay their seeds under the same sanitizers
 #   tsan     code with threads, in unit tests and e2e with several shards, under ThreadSanitizer
-#   quick    not part of the default: the short selection that `make quick` runs
+# These are selections from the steps above:
+#   quick    what `make quick` runs
+#   sanitized-unit, sanitized-e2e   the two halves of asan and tsan
+# E2E="WORD..." limits the e2e tests to the files whose path contains one of the words.
 # Skips and failures are listed before the last line, `N passed, N failed, N skipped`.
 # Logs are in build/test-logs.
 cd "$(dirname "$0")/.." || exit 1
 all_steps="lint plain e2e combined upgrade pages packages interop clang sim asan fuzz tsan"
+selections="quick sanitized-unit sanitized-e2e"
 steps=${*:-$all_steps}
 for step in $steps; do
-	case " $all_steps quick " in *" $step "*) continue ;; esac
-	echo "run.sh: there is no step $step; the steps are: $all_steps quick" >&2
+	case " $all_steps $selections " in *" $step "*) continue ;; esac
+	echo "run.sh: there is no step $step; the steps are: $all_steps $selections" >&2
 	exit 2
 done
 began=$(date +%s)
@@ -34,7 +38,9 @@ part_seconds=3600
 logs=build/test-logs
 rm -rf $logs && mkdir -p $logs || exit 1
 : >$logs/counts
-niceness=0
+# While this file exists, tests of real processes are running, and the other parts yield the CPU.
+busy=$logs/busy
+priority=
 
 # is_wanted STEPS: whether one of the comma-separated steps was asked for.
 is_wanted() {
@@ -49,8 +55,13 @@ run_part() {
 	is_wanted "$1" || return 0
 	name=$2 log=$logs/$2.log started=$(date +%s)
 	shift 2
-	nice -n $niceness timeout --foreground -k 10 $part_seconds "$@" >"$log" 2>&1 </dev/null
+	# A background job ignores these two signals, and tests send them.
+	env --default-signal=INT,QUIT timeout --foreground -k 10 $part_seconds $priority "$@" >"$log" 2>&1 </dev/null
 	status=$?
+	if [ "$(awk -v status=$status -f tests/lib/count.awk "$log")" = "0 0 0" ]; then
+		echo "FAIL nothing was checked" >>"$log"
+		status=1
+	fi
 	awk -v status=$status -f tests/lib/count.awk "$log" | tee -a $logs/counts | {
 		read -r passed failed skipped
 		[ "$failed" = 0 ] || tail -n 60 "$log"
@@ -67,64 +78,95 @@ tsan="$make BUILD=tsan CC=clang"
 # ThreadSanitizer needs the address layout that setarch -R gives on kernels with many random bits.
 ! setarch -R true 2>/dev/null || tsan="setarch -R $tsan"
 
-# shellcheck disable=SC2086 # the three commands above are lists of words
-run_steps() {
-	# Most tests of real processes wait, so builds and simulations run beside them at a lower priority.
-	# Two makes never build in the same folder at the same time.
+# Everything is built first: no test competes with these compilers, and no two makes write the same file.
+build_all() {
 	run_part quick,lint,plain,e2e,combined,upgrade,pages,packages,interop,sim build $make check || return
 	[ -d build/gen ] || $make gen >/dev/null || return
-	(
-		niceness=4
-		run_part asan,fuzz,sim asan-build $asan check fuzzers
-		run_part clang,tsan clang-build $tsan all tools
-	) &
-	builds=$!
-	(
-		niceness=10
-		run_part lint,quick lint $make lint
-		run_part lint,quick mutants-apply tests/sim/mutants/mutants.sh --check
-		run_part lint,quick chaos-mutants-apply tests/chaos/mutants.sh --check
-		run_part sim,quick sim-scenes $make sim-scenes
-		run_part quick sim-swarm $make sim-swarm N=50
-		run_part sim sim-schedules $make sim-schedules
-		run_part sim sim-swarm $make sim-swarm N=2000
-		run_part sim sim-mirror $make sim-mirror N=20
-		run_part sim sim-balancer $make sim-balancer N=24
-		run_part sim sim-twice $make sim-twice SEED=100 N=50
-		run_part sim sim-chance $make sim-chance
-		run_part clang clang-tests $make CC=clang test-syntax
-	) &
+	run_part asan,sanitized-unit,sanitized-e2e,fuzz,sim asan-build $asan check fuzzers || return
+	run_part clang,tsan,sanitized-unit,sanitized-e2e clang-build sh -c "$tsan all tools && echo PASS clang-build"
+	is_wanted upgrade || return 0
+	for release in ${RELEASES:-$(tests/upgrade/released.sh list)}; do
+		tests/upgrade/released.sh debug "$release" >/dev/null 2>&1 || : # the upgrade part reports why
+	done
+}
+
+run_static_checks() {
+	priority="tests/lib/idle.py $busy"
+	run_part lint,quick lint $make lint
+	run_part lint,quick mutants-apply tests/sim/mutants/mutants.sh --check
+	run_part lint,quick chaos-mutants-apply tests/chaos/mutants.sh --check
+	run_part clang clang-tests $make CC=clang test-syntax
+	run_part sim sim-chance $make sim-chance
+}
+
+# The last part has the shortest jobs, so that all cores finish together.
+run_simulations() {
+	priority="tests/lib/idle.py $busy"
+	run_part sim,quick sim-scenes $make sim-scenes
+	run_part sim sim-schedules $make sim-schedules
+	run_part sim sim-mirror $make sim-mirror N=20
+	run_part sim sim-balancer $make sim-balancer N=24
+	run_part sim sim-twice $make sim-twice SEED=100 N=50
+	run_part sim asan-sim-mirror $asan sim-mirror SEED=21 N=4
+	run_part sim asan-sim-balancer $asan sim-balancer SEED=25 N=4
+	run_part sim asan-sim $asan sim-swarm SEED=5000 N=500
+	run_part sim sim-swarm $make sim-swarm N=2000
+	run_part quick sim-swarm $make sim-swarm N=50
+}
+
+# Unit tests compute all the time, so they do not run beside tests of real processes.
+run_unit_tests() {
+	run_part lint,quick runner-selftest tests/lib/selftest.py
+	run_part combined,quick combined-model tests/combined/selftest.py
 	for kind in unit wire story; do
 		run_part plain,quick $kind $make $kind
-	done
-	run_part quick e2e-smoke $make e2e T=smoke
-	for kind in e2e upgrade pages packages; do
-		run_part $kind $kind $make $kind
-	done
-	run_part combined,quick combined-model tests/combined/selftest.py
-	run_part combined combined $make combined N=12 SHRINK=no
-	run_part interop interop $make interop T=app_
-
-	wait $builds
-	(
-		niceness=10
-		run_part sim asan-sim $asan sim-swarm SEED=5000 N=500
-		run_part sim asan-sim-mirror $asan sim-mirror SEED=21 N=4
-		run_part sim asan-sim-balancer $asan sim-balancer SEED=25 N=4
-	) &
-	run_part asan asan-e2e $asan e2e
-	for kind in unit wire story; do
-		run_part asan asan-$kind $asan $kind
+		run_part asan,sanitized-unit asan-$kind $asan $kind
 	done
 	run_part fuzz fuzz-seeds $asan fuzz-replay
-	run_part tsan tsan-unit $tsan unit T="unit/net unit/base/buf unit/env unit/rpc"
-	run_part tsan tsan-e2e $tsan e2e T=acks
+	run_part tsan,sanitized-unit tsan-unit $tsan unit T="unit/net unit/base/buf unit/env unit/rpc"
+}
+
+# run_release_tests [MAKE_ARGUMENT]
+run_release_tests() {
+	run_part quick e2e-smoke $make e2e T=smoke
+	run_part e2e e2e $make e2e T="$E2E" "$@"
+	run_part upgrade upgrade $make upgrade "$@"
+	run_part combined combined $make combined N=12 SHRINK=no "$@"
+	run_part pages pages $make pages
+	run_part packages packages $make packages
+	run_part interop interop $make interop T=app_
+}
+
+# run_sanitized_tests [MAKE_ARGUMENT]
+run_sanitized_tests() {
+	run_part asan,sanitized-e2e asan-e2e $asan e2e T="$E2E" "$@"
+	run_part tsan,sanitized-e2e tsan-e2e $tsan e2e T=acks
+}
+
+run_steps() {
+	build_all || return
+	: >$busy
+	run_static_checks &
+	run_simulations &
+	run_unit_tests
+	if is_wanted e2e && is_wanted asan,sanitized-e2e; then
+		# Side by side, each with fewer programs than alone: the end of one part leaves no gap.
+		cores=$(($(nproc) < 4 ? $(nproc) : 4))
+		run_sanitized_tests WAITING_JOBS="${WAITING_JOBS:-$((3 * cores / 2))}" &
+		run_release_tests WAITING_JOBS="${WAITING_JOBS:-$((2 * cores))}"
+		wait $!
+	else
+		run_release_tests
+		run_sanitized_tests
+	fi
+	rm $busy
 	wait
 }
 
 # A shell's background jobs ignore Ctrl-C, so it is passed on to them.
 trap 'trap "" TERM; kill 0; exit 130' INT
 run_steps
+tests/lib/cache.py trim
 echo "took $(($(date +%s) - began)) s"
 for verdict in SKIP FAIL; do
 	(cd $logs && grep -aH "^$verdict " ./*.log) | sed 's,^\./\([^:]*\)\.log:,\1: ,' | cut -c 1-400

@@ -5,15 +5,42 @@
 # is a failure, since a name was probably mistyped, unless MAY_BE_EMPTY is set.
 lib=$(dirname "$0")
 
+# name_duration PROGRAM: the file with the seconds that the program took last time.
+name_duration() {
+	echo "$DURATIONS/${BUILD##*/}-$(echo "${1##*tests/}" | tr / _)"
+}
+
+# sort_programs PROGRAM...: the longest first, so that none runs alone at the end.  Those that have
+# never run come before all others, the largest first.
+sort_programs() {
+	stat -c '%s %n' "$@" | while read -r size program; do
+		read -r seconds 2>/dev/null <"$(name_duration "$program")" || seconds=99999
+		echo "$seconds $size $program"
+	done | sort -k 1,1rn -k 2,2rn | cut -d ' ' -f 3-
+}
+
+# needs_registries PROGRAM: whether it may download clients or tools.
+needs_registries() {
+	case $1 in
+	*tests/interop/* | *tests/packages/*) ;;
+	*.py) grep -qE '^from (lib\.kafka_dump|apps)\b' "$1" ;;
+	*) return 1 ;;
+	esac
+}
+
 # run_program PROGRAM: appends its counts to $RESULTS/counts.
 run_program() {
 	out=$(mktemp "$RESULTS/out.XXXXXX")
 	started=$(date +%s)
+	needs_registries "$1" && online=yes || online=
 	{
-		timeout -k 10 "${TEST_TIMEOUT:-900}" "$1" ${N:+"$N"} </dev/null 2>&1
+		# The kernel divides the CPU among sessions, so one test's clients cannot starve another's.
+		"$lib/isolate.sh" ${online:+--online} setsid -w timeout -k 10 "${TEST_TIMEOUT:-900}" \
+			"$1" ${N:+"$N"} </dev/null 2>&1
 		echo $? >"$out.status"
 	} | if [ "$IS_ALONE" ]; then tee "$out"; else cat >"$out"; fi
-	status=$(cat "$out.status") problem=
+	status=$(cat "$out.status") problem='' seconds=$(($(date +%s) - started))
+	[ -n "$N" ] || echo $seconds 2>/dev/null >"$(name_duration "$1")"
 	if [ "$status" != 0 ]; then
 		problem="exit code $status"
 	elif [ -z "$N" ] && ! grep -aqE '^(PASS|FAIL|SKIP) |^[0-9]+ passed, ' "$out"; then
@@ -27,7 +54,7 @@ run_program() {
 		[ "$IS_ALONE" ] || grep -a "$shown" "$out"
 		[ "$status" = 0 ] || grep -aq '^FAIL ' "$out" || echo "FAIL ${1##*tests/} $problem"
 		printf '%-44s %4d passed, %d failed, %d skipped (%d s)\n' "${1##*tests/}" "$passed" "$failed" \
-			"$skipped" $(($(date +%s) - started))
+			"$skipped" $seconds
 	} 9>"$RESULTS/lock"
 }
 
@@ -40,12 +67,12 @@ jobs=$1
 shift
 RESULTS=$(mktemp -d) IS_ALONE=
 [ $# -gt 1 ] || IS_ALONE=yes
-export RESULTS IS_ALONE
+DURATIONS=$("$lib/cache.py" path durations 2>/dev/null) || DURATIONS=$RESULTS
+export RESULTS IS_ALONE DURATIONS
 trap 'rm -rf "$RESULTS"' EXIT
 trap 'exit 130' INT TERM
 : >"$RESULTS/counts"
-# The largest first: they tend to take longest, and should not run alone at the end.
-[ $# = 0 ] || stat -c '%s %n' "$@" | sort -rn | cut -d ' ' -f 2- | xargs -d '\n' -n 1 -P "$jobs" "$0" --one
+[ $# = 0 ] || sort_programs "$@" | xargs -d '\n' -n 1 -P "$jobs" "$0" --one
 awk -v programs=$# -v may_be_empty="$MAY_BE_EMPTY" '
 	{ passed += $1; failed += $2; skipped += $3 }
 	END {

@@ -16,7 +16,7 @@ static struct {
 	struct test_case *running;
 	int failures;
 	const char *skip_reason;
-	char tmpdir[64];
+	char tmpdir[256];
 } t = { .last = &t.first };
 
 static bool report(const char *file, int line);
@@ -94,7 +94,10 @@ void test_skip(const char *reason)
 const char *test_tmpdir(void)
 {
 	if (!t.tmpdir[0]) {
-		snprintf(t.tmpdir, sizeof(t.tmpdir), "/tmp/weir-test-XXXXXX");
+		const char *parent = getenv("TMPDIR");
+
+		snprintf(t.tmpdir, sizeof(t.tmpdir), "%s/weir-test-XXXXXX",
+			 parent && parent[0] ? parent : "/tmp");
 		ASSERT(mkdtemp(t.tmpdir));
 	}
 	return t.tmpdir;

@@ -1,27 +1,28 @@
 #!/usr/bin/python3
-"""Runs ruff, mypy, shellcheck and clang-tidy on every file that exempt.txt does not list.
+"""Runs ruff, mypy, shellcheck, ESLint and clang-tidy on every file that exempt.txt does not list.
 
   new_files.py                          check the tree; run it from the top, after `make gen`
   new_files.py FILE...                  check only these files
   new_files.py --follow-renames COMMIT  update exempt.txt for the files moved since COMMIT
 """
-import contextlib
 import hashlib
 import os
 import re
-import shlex
 import shutil
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import stamps
+from stamps import cache, run_command
+
 HERE = Path(__file__).resolve().parent
-BUILD = HERE.parents[1] / "build"
-STAMPS = Path(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "weir", "clang-tidy")
 EXEMPT = Path("tests/lint/exempt.txt")
 EXEMPT_MAX = 1559  # lower it when entries go; never raise it
 RUFF_VERSION = "0.17.8"  # Debian 12 has no ruff, and its rules change between versions
+# Debian's ESLint 6 cannot parse `?.` or `??`.  Version 9 is the last for Debian 12's Node.
+ESLINT_PACKAGES = ("eslint@9.39.1", "globals@14.0.0")
+LANGUAGES = {".py": "python", ".sh": "shell", ".c": "c", ".h": "c", ".js": "js", ".mjs": "js", ".cjs": "js"}
 
 
 class Unavailable(Exception):
@@ -30,7 +31,7 @@ class Unavailable(Exception):
 
 def detect_language(path):
     if path.suffix:
-        return {".py": "python", ".sh": "shell", ".c": "c", ".h": "c"}.get(path.suffix)
+        return LANGUAGES.get(path.suffix)
     with path.open("rb") as file:
         shebang = re.match(rb"#!.*\b(python3?|sh|bash|dash)\b", file.readline(200))
     return shebang and ("python" if shebang[1].startswith(b"python") else "shell")
@@ -75,21 +76,17 @@ def find_program(name):
     return path
 
 
+def fetch_tool(name, command):
+    """The command installs the tool into the folder that is appended to it."""
+    def install(folder):
+        if error := run_command([*command, folder]):
+            raise Unavailable(f"cannot fetch {name}: {' '.join(error.splitlines()[-2:])}")
+    return cache.fill_once("tools", f"{name}-{os.uname().machine}", install)
+
+
 def fetch_ruff():
-    target = BUILD / f"ruff-{RUFF_VERSION}"
-    if not (target / "bin/ruff").exists():
-        error = run_command([sys.executable, "-m", "pip", "install", "--quiet", "--upgrade",
-                             "--retries=1", "--only-binary=:all:", "--target", target,
-                             f"ruff=={RUFF_VERSION}"])
-        if error:
-            raise Unavailable(f"pip cannot fetch ruff: {' '.join(error.splitlines()[-2:])}")
-    return target / "bin/ruff"
-
-
-def run_command(command):
-    """Returns the output of a command that fails, and "" for one that succeeds."""
-    done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    return f"{done.stdout}{command[0]}: exit {done.returncode}\n" if done.returncode else ""
+    return fetch_tool(f"ruff-{RUFF_VERSION}", [sys.executable, "-m", "pip", "install", "--quiet", "--retries=1",
+                                               "--only-binary=:all:", f"ruff=={RUFF_VERSION}", "--target"]) / "bin/ruff"
 
 
 def run_ruff(files):
@@ -99,7 +96,7 @@ def run_ruff(files):
 
 def run_mypy(files):
     # One run for each file, because scripts in different folders may share a module name.
-    mypy = [find_program("mypy"), "--strict", "--follow-imports=silent", "--cache-dir", BUILD / "mypy"]
+    mypy = [find_program("mypy"), "--strict", "--follow-imports=silent", "--cache-dir", HERE.parents[1] / "build/mypy"]
     return "".join(run_command([*mypy, file]) for file in files)
 
 
@@ -107,31 +104,28 @@ def run_shellcheck(files):
     return run_command([find_program("shellcheck"), "--external-sources", "--format=gcc", *files])
 
 
-def find_stamp(file, flags, settings):
-    """The stamp's name covers everything that clang-tidy reads.  None: the file cannot be preprocessed."""
-    done = subprocess.run(["cc", "-E", "-dD", *flags, file], capture_output=True)
-    return None if done.returncode else STAMPS / hashlib.sha256(settings + file.read_bytes() + done.stdout).hexdigest()
+def run_eslint(files):
+    modules = fetch_tool("-".join(ESLINT_PACKAGES), [find_program("npm"), "install", "--ignore-scripts", "--no-audit",
+                                                     "--fetch-retries=1", *ESLINT_PACKAGES, "--prefix"]) / "node_modules"
+    return run_command(["env", f"NODE_PATH={modules}", find_program("node"), modules / "eslint/bin/eslint.js",
+                        "--max-warnings=0", "--config", HERE / "eslint.config.cjs", *files])
 
 
 def run_clang_tidy(files):
     tidy = [find_program(os.environ.get("CLANG_TIDY", "clang-tidy")), "--quiet",
             f"--config-file={HERE}/.clang-tidy"]
-    flags = ["-xc", "-std=gnu11", *shlex.split(os.environ.get("CPPFLAGS", "-D_GNU_SOURCE -I. -Ibuild/gen"))]
-    settings = subprocess.check_output([tidy[0], "--version"]) + (HERE / ".clang-tidy").read_bytes()
+    flags = ["-xc", "-std=gnu11", *stamps.CPPFLAGS]
+    settings = stamps.read_version(tidy[0]) + (HERE / ".clang-tidy").read_bytes()
 
     def check_file(file):
-        stamp = find_stamp(file, flags, settings)
-        if stamp and os.path.exists(stamp):
-            return ""
-        problems = run_command([*tidy, file, "--", *flags])
-        if stamp and not problems:
-            with contextlib.suppress(OSError):    # a read-only home only costs time
-                STAMPS.mkdir(parents=True, exist_ok=True)
-                stamp.touch()
-        return problems
+        # A second stamp, of the preprocessed text, outlasts edited comments and newly installed headers.
+        done = subprocess.run(["cc", "-E", "-dD", *flags, file], capture_output=True)
+        if done.returncode:
+            return f"{done.stderr.decode(errors='replace')}{file}: cannot be preprocessed\n"
+        stamp = cache.open_area("clang-tidy") / hashlib.sha256(settings + file.read_bytes() + done.stdout).hexdigest()
+        return stamps.check_once(stamp, lambda: run_command([*tidy, file, "--", *flags]))
 
-    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        return "".join(pool.map(check_file, files))
+    return stamps.check_each("clang-tidy", (settings, flags, stamps.hash_system_headers()), files, check_file)
 
 
 def report(name, problems):
@@ -141,7 +135,7 @@ def report(name, problems):
 
 def check_files(named):
     exempt = read_exempt()
-    files = {"python": [], "shell": [], "c": [], None: []}
+    files = {"python": [], "shell": [], "c": [], "js": [], None: []}
     for path in sorted({Path(os.path.relpath(path)) for path in named or list_files()} - set(exempt)):
         files[detect_language(path)].append(path)
     is_clean = report("exempt", check_exempt(exempt))
@@ -149,11 +143,15 @@ def check_files(named):
         ("ruff", run_ruff, files["python"]),
         ("mypy", run_mypy, [path for path in files["python"] if path.parts[0] != "tests"]),
         ("shellcheck", run_shellcheck, files["shell"]),
+        ("eslint", run_eslint, files["js"]),
         # A *_rows.h is a table that does not compile alone.
         ("clang-tidy", run_clang_tidy, [path for path in files["c"] if not path.match("*_rows.h")]),
     ):
         try:
-            is_clean &= report(name, run_linter(paths) if paths else "")
+            if paths:
+                is_clean &= report(name, run_linter(paths))
+            elif not named:
+                print(f"SKIP lint/{name} no files to check")
         except Unavailable as why:
             print(f"SKIP lint/{name} {why}")
     return is_clean

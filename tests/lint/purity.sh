@@ -2,8 +2,8 @@
 # purity.sh OBJDIR: the pure folders call nothing but themselves and what purity.txt allows.
 cd "$1" || exit 1
 lint=$2
-objs=$(find common/base common/crypto common/wire common/meta broker/core broker/authn/core broker/mirror/core controller/core build/gen -name '*.o' 2>/dev/null)
-[ -n "$objs" ] || exit 0
+objs=$(find common/base common/crypto common/wire common/meta broker/core broker/authn/core broker/mirror/core controller/core build/gen -name '*.o')
+[ -n "$objs" ] || { echo "purity: no objects to check in $1"; exit 1; }
 {
 	sed 's/^/R /' "$lint/purity.txt"
 	nm -A --defined-only $objs | sed 's/^/D /'

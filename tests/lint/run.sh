@@ -3,14 +3,15 @@
 # CPPFLAGS set, the objects built.  Ends with `N passed, N failed, N skipped`, counting checks.
 lint=$(dirname "$0")
 passed=0 failed=0 skipped=0
-jobs=$(nproc)
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 c_files=$(find common broker controller proto tests -name '*.c' 2>/dev/null | sort)
 h_files=$(find common broker controller proto tests -name '*.h' 2>/dev/null | sort)
 
-# verdict NAME: the check passes when $tmp/out, without the listed exceptions, is empty.
+# verdict NAME: the check that has just run passes when $tmp/out, without the listed exceptions, is empty.
 verdict() {
+	status=$?
+	[ $status = 0 ] || [ -s "$tmp/out" ] || echo "exit code $status without a finding" >"$tmp/out"
 	awk 'NR == FNR { if ($0 !~ /^#/ && NF > 3) ok[$1 " " $2 " " $3] = 1; next }
 	     !(($1 " " $2 " " $3) in ok)' "$lint/exceptions.txt" "$tmp/out" >"$tmp/left"
 	if [ -s "$tmp/left" ]; then
@@ -41,6 +42,22 @@ count_script() {
 	skipped=$((skipped + $(grep -c '^SKIP ' "$tmp/out")))
 }
 
+# check_stamped NAME PROGRAM FILE...: a check of stamps.py, which needs the program.
+check_stamped() {
+	name=$1
+	for program in /usr/bin/python3 "$2"; do
+		command -v "$program" >/dev/null || { skip "$name" "$program is not installed"; return; }
+	done
+	shift 2
+	"$lint/stamps.py" "$name" "$@" >"$tmp/out" 2>&1
+	verdict "$name"
+}
+
+if [ -z "$c_files" ] || [ -z "$h_files" ] || [ -z "$(find "$B/obj" -name '*.o' 2>/dev/null)" ]; then
+	echo "FAIL lint no sources or no objects to check: run make lint at the top of the tree"
+	exit 1
+fi
+
 # An object whose source has moved away speaks for nobody.
 find "$B/obj" -name '*.o' | while read -r o; do
 	source=${o#"$B/obj/"}
@@ -53,6 +70,8 @@ awk -f "$lint/names.awk" $(echo "$h_files" | grep -v '^tests/\|^proto/') >"$tmp/
 verdict names
 awk -f "$lint/tidy.awk" $c_files $h_files >"$tmp/out" 2>&1
 verdict tidy
+"$lint/folders.sh" broker common controller deploy proto >"$tmp/out" 2>&1
+verdict folders
 sh "$lint/purity.sh" "$B/obj" "$PWD/$lint" >"$tmp/out" 2>&1
 verdict purity
 sh "$lint/discard.sh" "$B/obj" "$PWD/$lint/discard.txt" >"$tmp/out" 2>&1
@@ -86,31 +105,9 @@ else
 fi
 
 # A header compiles as the first and only include; *_rows.h are tables that others expand.
-for h in $h_files; do echo "$h"; done | grep -v '_rows\.h$' | xargs -P "$jobs" -I{} sh -c \
-	'echo "#include \"{}\"" | $CC -std=gnu11 $CPPFLAGS -Wall -Wextra -Wpedantic -Werror -x c -fsyntax-only -' \
-	>"$tmp/out" 2>&1
-verdict headers
-
-if command -v clang-format-19 >/dev/null; then
-	for f in $c_files; do echo "$f"; done | xargs -P "$jobs" -n 8 clang-format-19 --dry-run -Werror \
-		>"$tmp/out" 2>&1
-	grep -o '^[^:]*:[0-9]*' "$tmp/out" | sort -u >"$tmp/where"
-	sed 's/$/: clang-format would change this (make format)/' "$tmp/where" >"$tmp/out"
-	verdict format
-else
-	skip format "clang-format-19 is not installed"
-fi
-
-if command -v cppcheck >/dev/null; then
-	mkdir -p build/cppcheck
-	cppcheck --quiet -j "$jobs" --cppcheck-build-dir=build/cppcheck --std=c11 --inline-suppr \
-		--enable=warning,portability --suppressions-list="$lint/cppcheck.txt" \
-		--template='{file}:{line}: {id}: {message}' -I. -Ibuild/gen -D_GNU_SOURCE \
-		$(echo "$c_files" | grep -v '^tests/') >"$tmp/out" 2>&1
-	verdict cppcheck
-else
-	skip cppcheck "cppcheck is not installed"
-fi
+check_stamped headers "${CC%% *}" $(echo "$h_files" | grep -v '_rows\.h$')
+check_stamped format clang-format-19 $c_files
+check_stamped cppcheck cppcheck $(echo "$c_files" | grep -v '^tests/')
 
 count_script new_files.py
 count_script selftest.py

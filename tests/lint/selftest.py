@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """Runs the lint scripts on small trees with known faults: a linter that finds nothing is no use."""
+import os
 import shutil
 import subprocess
 import sys
@@ -16,6 +17,7 @@ CASES = {
     "ruff": ("tests/a.py", "import os\n", "F401", "def f(x):\n    return x\n"),
     "mypy": ("deploy/a.py", "def f(x):\n    return x\n", "no-untyped-def", "A: int = 1\n"),
     "shellcheck": ("deploy/hook", BAD_SHELL, "SC2086", '#!/bin/sh\nrm "$1"\n'),
+    "eslint": ("common/web/a.js", "export const a = process.pid;\n", "no-undef", "export const a = document.body?.id ?? 1;\n"),
     "clang-tidy": ("tests/a.c", "int f(void)\n{\n\tint *p = 0;\n\treturn *p;\n}\n",
                    "NullDereference", "int f(void)\n{\n\treturn 0;\n}\n"),
 }
@@ -28,9 +30,9 @@ ORDERED = ["x = draw(); y = draw();", "if (draw()) x = draw();", "x = draw() ? d
            "for (i = draw(); i < draw(); i++) { f(draw(), 1); } draw();", 'f(draw(), "draw()");']
 
 
-def run_script(tree, script, *args):
+def run_script(tree, script, *args, **env):
     done = subprocess.run([HERE / script, *args], cwd=tree, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True)
+                          stderr=subprocess.STDOUT, text=True, env={**os.environ, **env})
     return done.returncode, done.stdout
 
 
@@ -49,9 +51,53 @@ def check_only_new_files_are_linted(linter, tree):
     assert code == 1 and finding in out and f"FAIL lint/{linter} " in out, out
 
     write_file(tree, new_files.EXEMPT, f"{name}\n")
-    write_file(tree, name.replace("/", "/new/"), good)
+    write_file(tree, Path(name).parent / "new" / Path(name).name, good)
     code, out = run_script(tree, "new_files.py")
     assert code == 0 and f"PASS lint/{linter}\n" in out, out
+
+
+def check_no_files_are_no_pass(tree):
+    write_file(tree, new_files.EXEMPT, "")
+    _, out = run_script(tree, "new_files.py")
+    assert all(f"SKIP lint/{linter} no files" in out for linter in CASES), out
+    for command in (["stamps.py", "format"], ["purity.sh", ".", HERE], ["run.sh"]):
+        code, out = run_script(tree, *command, B=".")
+        assert code == 1 and " to check" in out, out
+
+
+def check_stamps_cover_all_inputs(tree):
+    def check_syntax(flags=""):
+        write_file(tree, "calls", "")
+        code, _ = run_script(tree, "stamps.py", "syntax", "a.c", CC="sh cc.sh", CPPFLAGS=f"-I. {flags}",
+                             XDG_CACHE_HOME=str(tree))
+        return code, "a.c" in (tree / "calls").read_text()
+
+    write_file(tree, "cc.sh", 'echo "$@" >>calls; exec cc "$@"\n')
+    write_file(tree, "a.c", '#include "x/a.h"\nnumber a;\n')
+    write_file(tree, "x/a.h", '#include "b.h"\n')
+    write_file(tree, "x/b.h", "typedef int number;\n")
+    results = [check_syntax(), check_syntax(), check_syntax("-Da=1")]
+    write_file(tree, "x/b.h", "\n")
+    results += [check_syntax(), check_syntax()]
+    assert results == [(0, True), (0, False), (1, True), (1, True), (1, True)], results
+
+
+def check_cppcheck_repeats_its_findings(tree):
+    new_files.find_program("cppcheck")
+    _, bad, _, good = CASES["clang-tidy"]
+    write_file(tree, "tests/lint/cppcheck.txt", "")
+    for text in (good, bad, bad):
+        write_file(tree, "a.c", text)
+        code, out = run_script(tree, "stamps.py", "cppcheck", "a.c", XDG_CACHE_HOME=str(tree))
+        assert bool(code) == ("nullPointer" in out) == (text == bad), out
+
+
+def check_large_folders_are_found(tree):
+    for folder, n_files in (("broker/a", 60), ("broker/a/b", 61)):
+        for i in range(n_files):
+            write_file(tree, f"{folder}/{i}.c", "")
+    _, out = run_script(tree, "folders.sh", "broker")
+    assert out.startswith("folders broker/a/b 61: ") and out.count("\n") == 1, out
 
 
 def check_exempt_list_cannot_grow(tree):
@@ -117,6 +163,10 @@ def check_large_cycles_are_found(tree):
 def main():
     tests = {f"{linter}_checks_only_new_files": partial(check_only_new_files_are_linted, linter)
              for linter in CASES}
+    tests["no_files_are_no_pass"] = check_no_files_are_no_pass
+    tests["stamps_cover_all_inputs"] = check_stamps_cover_all_inputs
+    tests["cppcheck_repeats_its_findings"] = check_cppcheck_repeats_its_findings
+    tests["large_folders_are_found"] = check_large_folders_are_found
     tests["exempt_list_cannot_grow"] = check_exempt_list_cannot_grow
     tests["moved_file_stays_exempt"] = check_moved_file_stays_exempt
     tests["unordered_draws_are_found"] = check_unordered_draws_are_found

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -147,8 +148,8 @@ static void finish(struct slot *s, int status)
 	if (WIFEXITED(status) && WEXITSTATUS(status) == o->code)
 		return;
 	o->code = EXIT_CRASH;
-	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM)
-		snprintf(o->message, sizeof(o->message), "no end within %d s", RUN_SECONDS);
+	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGPROF)
+		snprintf(o->message, sizeof(o->message), "no end within %d s of CPU", RUN_SECONDS);
 	else if (WIFSIGNALED(status))
 		snprintf(o->message, sizeof(o->message), "%s", strsignal(WTERMSIG(status)));
 	else
@@ -213,7 +214,8 @@ static void child(struct slot *s)
 		(void)dup2(fileno(s->output), STDOUT_FILENO);
 		(void)dup2(fileno(s->output), STDERR_FILENO);
 	}
-	(void)alarm(RUN_SECONDS);
+	/* CPU time, because a run at idle priority may wait for minutes. */
+	(void)setitimer(ITIMER_PROF, &(struct itimerval){ .it_value.tv_sec = RUN_SECONDS }, NULL);
 	(void)signal(SIGABRT, on_abort);
 	story_outcome(s->outcome);
 	if (r->scene) {

@@ -12,7 +12,7 @@ test_release() {
 	0)
 		if [ $# -gt 0 ]; then export N="$1"; fi
 		# shellcheck disable=SC2046 # the names have no blanks
-		RELEASED=$old MAY_BE_EMPTY=yes tests/lib/run_programs.sh "${JOBS:-$(nproc)}" \
+		RELEASED=$old MAY_BE_EMPTY=yes tests/lib/run_programs.sh "${WAITING_JOBS:-$(nproc)}" \
 			$(ls tests/upgrade/*.py "tests/upgrade/$release"/*.py 2>/dev/null) | grep -av --line-buffered '^[0-9]* passed, '
 		;;
 	2) echo "SKIP upgrade $old" ;;
