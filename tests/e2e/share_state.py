@@ -81,7 +81,14 @@ def the_log_is_pruned_when_it_is_long_and_when_snapshots_are_cold():
                 busy.write(n, *[(at, at, AVAILABLE, 1) for at in range(10, 20 if conf is cold else 10000, 2)])
             busy.write(10000)
             end = get_offsets(c)[1]
-            wait_for(lambda end=end, c=c: get_offsets(c)[0] >= end, 30, "the log to be pruned")
+            filler = SharePartition(c, "filler", "t")
+            expect_eq(filler.initialize(1, 0), 0, "initializing")
+
+            def is_pruned(c=c, conf=conf, end=end, filler=filler):
+                if conf is not cold:    # a pruning between the writes above leaves the log too short for another
+                    filler.write(0, *[(at, at, AVAILABLE, 1) for at in range(10, 10000, 2)])
+                return get_offsets(c)[0] >= end
+            wait_for(is_pruned, 30, "the log to be pruned")
             c.restart(1)
             expect_eq((idle.read(), busy.read()), ((7, [(9, 9, AVAILABLE, 2)]), (10000, [])), "the state after a restart")
 
