@@ -401,7 +401,7 @@ perf-outage: all ## how long Java, librdkafka and franz-go wait for a paused or 
 perf-metrics: all tools ## what it costs to be watched, with 40,000 partitions and 1,000 groups
 	BUILD=$(abspath $(B)) tests/perf/metrics.py
 
-lint: tests gen all ## layers, purity, headers, size of functions and files, unused exports, format
+lint: tests gen all ## layers, purity, headers, size of functions, files and folders, unused exports, format
 	@B=$(B) CC="$(CC)" CPPFLAGS="$(CPPFLAGS)" tests/lint/run.sh
 format: ## clang-format for .c files; long lines of headers are wrapped
 	@find common broker controller proto tests -name '*.c' | xargs clang-format-19 -i
