@@ -118,13 +118,13 @@ def franz_go():
 
 def go_program(there, *sources):
     """Compiles sources of apps/ with the modules of that folder."""
-    program = os.path.splitext(sources[0])[0]
+    program = Path(sources[0]).stem
     files = [Path(there, "go.mod"), Path(there, "go.sum"), *(Path(APPS, s) for s in sources)]
 
     def build(d):
         for file in files:
             shutil.copy(file, d)
-        subprocess.run(["go", "build", "-o", program, *sources], cwd=d, check=True, timeout=600)
+        subprocess.run(["go", "build", "-o", program, *(Path(s).name for s in sources)], cwd=d, check=True, timeout=600)
     name = name_content(program, ask("go", "version"), [file.read_bytes() for file in files])
     return os.path.join(once(name, build), program)
 

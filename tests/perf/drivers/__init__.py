@@ -59,9 +59,7 @@ def build_command(client):
                 "-cp", peers.kafka_jars() + "/*", os.path.join(HERE, "Driver.java")]
     if client == "librdkafka":
         return fetch.python("confluent-kafka", "2.16.2", os.path.join(HERE, "driver.py"))
-    module = fetch.franz_go()
-    subprocess.run(["go", "build", "-o", "driver", os.path.join(HERE, "driver.go")], cwd=module, check=True, timeout=600)
-    return [os.path.join(module, "driver")]
+    return [fetch.go_program(fetch.franz_go(), os.path.join(HERE, "driver.go"))]
 
 
 @dataclass
