@@ -304,7 +304,7 @@ static void warn_of_unused_keys(const struct store *s, const struct tls_keys *k)
 
 	text_init(&t, subject, sizeof(subject));
 	tls_subject(k->own, &t);
-	log_warn("tls", "key store has several keys, and only one is used: remove the others",
+	log_warn("net", "key store has several keys, and only one is used: remove the others",
 		 F_STR("store", s->file.n > 0 ? s->file : STR("ssl.keystore.key")),
 		 F_Z("used", subject));
 }
