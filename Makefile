@@ -351,7 +351,7 @@ fuzz-replay: $(FUZZERS) ## each fuzz target on its seeds in tests/fuzz/seeds
 quick: ## the check for every edit: lint, unit tests, scenes, 50 seeds, one real cluster
 	@env -u MAKEFLAGS -u MAKELEVEL tests/run.sh quick
 changed: ## the steps of tests/run.sh that your changes can affect; SINCE=commit, LIST=1 only names them
-	@env -u MAKEFLAGS $(MAKE) -j$(JOBS) BUILD=release all
+	@env -u MAKEFLAGS -u MAKELEVEL make -j$(JOBS) BUILD=release all
 	@env -u MAKEFLAGS -u MAKELEVEL tests/lib/changed.py $(if $(LIST),--list) $(SINCE)
 test: ## install what is needed, build, run everything; ends with `N passed, N failed, N skipped`
 	tests/run.sh

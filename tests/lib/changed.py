@@ -61,10 +61,14 @@ def list_simulated_cli_files(build):
         lines = read_output("nm", "-A", "-g", "--defined-only", *files).splitlines()
         return [(Path(line.split(":")[0]), line.split()[-1]) for line in lines]
 
+    def list_objects(folder):
+        objects = (build / "obj" / source.with_suffix(".o") for source in Path(folder).rglob("*.c"))
+        return [file for file in objects if file.exists()]
+
     linked = {name for _, name in list_symbols(build / "weir-sim")} - {"main"}
-    objects = {file for file, name in list_symbols(*build.glob("obj/controller/cli/**/*.o")) if name in linked}
-    objects.update(build.glob("obj/tests/sim/**/*.o"))
-    return {word for file in objects for word in file.with_suffix(".d").read_text().split()
+    objects = {file for file, name in list_symbols(*list_objects("controller/cli")) if name in linked}
+    objects.update(list_objects("tests/sim"))
+    return {word for file in objects for word in file.with_suffix(".d").read_text().replace(":", " ").split()
             if word.startswith("controller/cli/")}
 
 

@@ -13,7 +13,7 @@ cd "$(dirname "$0")/../.." || exit 1
 # A newer compiler's warnings must not stop a release from building; -O0 halves the time.
 options="BUILD=$1 WARN= FLAGS_debug=-O0"
 key=$({
-	echo "$options $CFLAGS $CPPFLAGS $LDFLAGS"
+	echo "$options"
 	uname -m
 	${CC:-gcc} --version
 	pkg-config --modversion libevent_core libprotobuf-c openssl libcurl jose jansson rdkafka re2
@@ -41,7 +41,8 @@ if ! [ -d "$old" ]; then
 	mkdir -p "$old.new" && run_git archive "$released" | tar -x -C "$old.new" && mv "$old.new" "$old" || exit 1
 fi
 # Whatever make was told about this tree is not for that one.
-env -u MAKEFLAGS -u MAKELEVEL -u MFLAGS make -C "$old" -j"$(nproc)" $options \
+unset MAKEFLAGS MAKELEVEL MFLAGS CFLAGS CPPFLAGS LDFLAGS
+make -C "$old" -j"$(nproc)" $options \
 	"build/$1/weir" "build/$1/weir-broker" "build/$1/weir-controller" >"$old.log" 2>&1 || {
 	tail -n 30 "$old.log" >&2
 	echo "$released does not build"
