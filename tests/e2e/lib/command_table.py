@@ -90,7 +90,7 @@ NO_CLUSTER = {
 
 SOURCE = "--source-config client.properties"
 BENCH = "--rate 50 --duration {long_bench} --warmup 0 --connections 2"
-BENCH_RESULT = r"\([1-9]\d* records in .* Errors (0|\d+: NOT_LEADER_OR_FOLLOWER \d+;)"
+BENCH_RESULT = r"\([1-9]\d* records in .* Errors (0|\d+:( (NOT_LEADER_OR_FOLLOWER|LEADER_CHANGED) \d+,?)+; leader changes)"
 ALL_RECORDS = [rf"\br{partition}-{i}\b" for partition, count in enumerate((7, 11)) for i in range(count)]
 
 # These may run at the same time, in any order.  The slow ones are first.
@@ -125,7 +125,6 @@ INDEPENDENT = [
 
     Row("backup create new-backup t", effect=("backup verify new-backup", "records 18, .* intact")),
     Row("backup restore backup t --as restored --no-acls", effect=("topics consume restored", "(?=.*r0-6).*r1-10")),
-    Row("debug bundle bundle", "cluster health 0", "brokers logdirs 0", "topics describe 0", "doctor 0"),
     Row("doctor", "{broker_1} responds", "{broker_2} responds"),
     Row("cluster info", "{cluster_id}"),
     Row("cluster id", "^{cluster_id}$"),
@@ -238,6 +237,7 @@ INDEPENDENT = [
 
 # These judge or list the whole cluster, so they run before anything changes.
 OVERVIEWS = [
+    Row("debug bundle bundle", "cluster health 0", "brokers logdirs 0", "topics describe 0", "doctor 0"),
     Row("cluster health", "^HEALTHY", "brokers 3 of 3 up"),
     Row("cluster check", "brokers ok 3 of 3 up", " 0 brokers silent"),
     Row("cluster can-restart 3", "^YES broker 3"),
