@@ -92,13 +92,11 @@ static void offset_plan_look(struct cli *cli, const struct view *v, struct offse
 /* ---- where to -------------------------------------------------------------------------------- */
 
 /* The first record of that time or later; the end when all are older. */
-static int64_t offset_at(struct cli *cli, const struct view *v, const struct group_partition *p,
-			 int64_t time_ms)
+static int64_t offset_at(struct cli *cli, const struct group_partition *p, int64_t time_ms)
 {
 	struct partition_tasks one = { 0 };
 	int64_t offset;
 
-	(void)v;
 	dispatch_add_task(cli, &one, p->topic->name, p->number, DISPATCH_LEADER, time_ms);
 	dispatch_list_offsets(cli, &one, UP_TO_HIGH_WATERMARK, CLUSTER_REQUEST_MS);
 	if (one.v->error)
@@ -107,8 +105,7 @@ static int64_t offset_at(struct cli *cli, const struct view *v, const struct gro
 	return offset < 0 ? p->end : offset;
 }
 
-static void offset_step_find(struct cli *cli, const struct view *v, const struct offset_aim *aim,
-			     struct offset_step *s)
+static void offset_step_find(struct cli *cli, const struct offset_aim *aim, struct offset_step *s)
 {
 	const struct group_partition *p = &s->at;
 	int64_t to = -1;
@@ -121,7 +118,7 @@ static void offset_step_find(struct cli *cli, const struct view *v, const struct
 	case TO_LATEST: to = p->end; break;
 	case TO_CURRENT: to = p->committed < 0 ? p->end : p->committed; break;
 	case TO_OFFSET: to = aim->n; break;
-	case TO_TIME: to = offset_at(cli, v, p, aim->n); break;
+	case TO_TIME: to = offset_at(cli, p, aim->n); break;
 	case BY_SHIFT: to = p->committed + i64_min(aim->n, INT64_MAX - p->committed); break;
 	}
 	if (to >= 0 || aim->where == BY_SHIFT)
@@ -138,7 +135,7 @@ void offset_plan_resolve(struct cli *cli, const struct view *v, const struct gro
 			offset_plan_add(cli, g, g->v[i].topic, g->v[i].number, p);
 	offset_plan_look(cli, v, p);
 	for (int i = 0; i < p->n; i++) {
-		offset_step_find(cli, v, aim, &p->v[i]);
+		offset_step_find(cli, aim, &p->v[i]);
 		n_beyond += aim->where == TO_OFFSET && p->v[i].to >= 0 && p->v[i].to < aim->n;
 	}
 	if (n_beyond > 0)
@@ -176,7 +173,7 @@ int offset_plan_of_file(struct cli *cli, const struct view *v, const struct grou
 		return cli_fail(cli, CLI_MISSING, "%s has no offsets for group %s", path, g->id);
 	offset_plan_look(cli, v, p);
 	for (int i = 0; i < p->n; i++) {
-		offset_step_find(cli, v, &(struct offset_aim){ TO_OFFSET, to[i] }, &p->v[i]);
+		offset_step_find(cli, &(struct offset_aim){ TO_OFFSET, to[i] }, &p->v[i]);
 		n_moved += p->v[i].to >= 0 && p->v[i].to != to[i];
 	}
 	if (n_moved > 0)
