@@ -34,7 +34,7 @@ sh deploy/setup.sh build test $clients || exit 1
 
 # These limits only end tests that hang: sanitizers and a busy machine each cost a large factor.
 export TEST_SECONDS=600 TEST_TIMEOUT=1800
-part_seconds=3600
+part_seconds=5000 # an idle part also waits for the tests of real processes
 logs=build/test-logs
 rm -rf $logs && mkdir -p $logs || exit 1
 : >$logs/counts

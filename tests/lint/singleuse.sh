@@ -4,7 +4,7 @@
 top=$PWD
 cd "$1" || exit 1
 objs=$(find common broker controller -name '*.o' 2>/dev/null)
-[ -n "$objs" ] || exit 0
+[ -n "$objs" ] || exit 1
 {
 	find common broker controller build/gen -name '*.o' -exec nm -A -u {} + | awk '{ print "U", $NF }'
 	find tests -name '*.o' -exec nm -A -u {} + | awk '{ print "T", $NF }'
