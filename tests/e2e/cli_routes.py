@@ -67,4 +67,14 @@ def commands_stay_on_their_listener():
         c.restart(101)
 
 
+@test
+def a_lag_without_some_partitions_is_no_success():
+    with Cluster(brokers=2) as c:
+        c.create("t", [[1], [2]])
+        c.weir("groups", "reset-offsets", "g", "t", "--to", "earliest", "--yes")
+        c.kill(3 - c.json("groups", "list")["items"][0]["coordinator"])
+        wait_for(lambda: "lower bound" in c.weir("groups", "lag", "g", check=False).stderr, 60, "the error")
+        expect_eq(c.weir("groups", "lag", "g", check=False).returncode, 4, "the exit code")
+
+
 main()

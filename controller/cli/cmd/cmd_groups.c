@@ -229,7 +229,7 @@ const struct cmd groups_commands[] = {
 	  "For a share group, LAG is its backlog and IN FLIGHT the records that consumers hold.\n"
 	  "EXHAUSTED counts records that reached the delivery limit. Like REDELIVERED and DEAD\n"
 	  "LETTERS, it restarts when a partition's leader changes or the offsets are reset.\n"
-	  "Exit code 4 if groups may be missing because a broker does not respond.",
+	  "Exit code 4 if a silent broker leaves out groups, or some partitions of a LAG.",
 	  "weir groups lag -w",
 	  .json = "GroupLagList[group:str state:str members:int partitions:int unread:int "
 		  "lag:int?" GROUP_LAG_JSON GROUP_SHARE_JSON "]",

@@ -116,7 +116,7 @@ int cmd_groups_export(struct cli *cli)
 	if (cli->n_args == 0)
 		group_list(cli, &v, &all);
 	if (all.silent)
-		code = cli_fail(cli, CLI_UNREACHABLE, "%s: groups would be missing from the file",
+		code = cli_fail(cli, CLI_UNREACHABLE, "%s: groups could be missing from the file",
 				all.silent);
 	for (int i = 0; !code && i < cli->n_args; i++) {
 		code = group_load_offsets(cli, &v, cli->args[i], false, &named[i]);

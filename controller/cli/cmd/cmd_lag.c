@@ -13,6 +13,7 @@
 struct line {
 	struct str group, state;
 	int64_t members, partitions, unread, lag; /* lag -1: unknown */
+	int64_t uncounted;                        /* partitions whose end is unknown */
 	const Weir__GroupLag *told;               /* NULL: it was counted here */
 };
 struct lines {
@@ -36,6 +37,7 @@ static void add_told(struct cli *cli, struct lines *l, const Weir__GroupLag *g)
 		.lag = g->has_records    ? g->records
 		       : g->n_partitions ? -1
 					 : 0,
+		.uncounted = g->without_end,
 		.told = g,
 	};
 
@@ -56,6 +58,7 @@ static void add_looked(struct cli *cli, struct lines *l, const struct group_look
 		int64_t one = group_lag(&g->v[i]);
 		line.lag += i64_max(one, 0);
 		unknown += one < 0;
+		line.uncounted += one < 0 && g->v[i].committed >= 0;
 		line.unread += !g->v[i].member;
 	}
 	if (unknown == g->n && g->n > 0)
@@ -148,6 +151,24 @@ static void print(struct cli *cli, const struct lines *l)
 	out_end(&o);
 }
 
+/* A partial sum looks like a small lag, so it must not pass for a complete one. */
+static int check_sums(struct cli *cli, const struct lines *l)
+{
+	const struct line *first = NULL;
+	int n = 0;
+
+	for (int i = 0; i < l->n; i++)
+		if (l->v[i].lag >= 0 && l->v[i].uncounted > 0 && n++ == 0)
+			first = &l->v[i];
+	if (!first)
+		return CLI_OK;
+	return cli_fail(
+		cli, CLI_PARTLY,
+		"the lag of %d group(s) is only a lower bound, because some partitions have "
+		"no leader that responds; see weir groups describe %s",
+		n, cli_z(cli, first->group));
+}
+
 int cmd_groups_lag(struct cli *cli)
 {
 	struct group_listing listing = { 0 };
@@ -169,5 +190,7 @@ int cmd_groups_lag(struct cli *cli)
 	if (!code)
 		print(cli, &l);
 	view_fini(&v);
-	return code ? code : group_check_listing(cli, listing.missing, CLI_PARTLY);
+	if (!code)
+		code = group_check_listing(cli, listing.missing, CLI_PARTLY);
+	return code ? code : check_sums(cli, &l);
 }

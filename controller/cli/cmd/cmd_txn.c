@@ -49,7 +49,8 @@ static int cmd_txn_list(struct cli *cli)
 	silent = dispatch_explain_missing(cli, v.image, COORDINATOR_OF_TRANSACTION, &l.parts, true);
 	if (silent)
 		code = cli_fail(cli, CLI_PARTLY,
-				"%s: transactions that are coordinated there are missing", silent);
+				"%s: transactions that are coordinated there may be missing",
+				silent);
 	view_fini(&v);
 	return code;
 }

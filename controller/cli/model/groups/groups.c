@@ -47,7 +47,7 @@ void group_list(struct cli *cli, const struct view *v, struct group_listing *l)
 
 int group_check_listing(struct cli *cli, const char *problem, enum cli_exit code)
 {
-	return problem ? cli_fail(cli, code, "%s: groups that are coordinated there are missing",
+	return problem ? cli_fail(cli, code, "%s: groups that are coordinated there may be missing",
 				  problem)
 		       : CLI_OK;
 }
