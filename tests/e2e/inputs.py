@@ -41,14 +41,17 @@ def run_server(home, role, *overrides):
 def commands_share_times_sizes_and_addresses():
     with Cluster(brokers=1, conf=SMALL) as c, tempfile.TemporaryDirectory() as home:
         run_weir(home, "profile", "use", f"PLAINTEXT://{c.bootstrap}")
+        run_weir(home, "profile", "use", f"{c.bootstrap}, PLAINTEXT://{c.bootstrap}")
         c.weir("topics", "list", "-b", f"PLAINTEXT://{c.bootstrap}")
+        checks = c.weir("doctor", "-b", f"PLAINTEXT://{c.bootstrap}", check=False).stdout
+        expect(f"{c.bootstrap} responds" in " ".join(checks.split()), checks)
         c.create("t", rf=1)
         expect("1500000000" in run_weir(home, "configs", "set", "topics/t", "retention.bytes=1.5GB", "retention.ms=-1"), "size")
         for timestamp, warnings in ((1700000000, 1), (1700000000000, 0)):
             line = json.dumps({"value": "v", "timestamp": timestamp}) + "\n"
             said = run_weir(home, "topics", "produce", "t", "-i", "jsonl", stdin=2 * line)
             expect_eq(said.count("looks like seconds"), warnings, said)
-        for to, warns, left in (("1700000000000", True, 0), ("@1700000000000", False, 2)):
+        for to, warns, left in (("1700000000000", True, 0), ("@1700000000000", False, 2), ("now", False, 0)):
             said = run_weir(home, "groups", "reset-offsets", "g", "t", "--to", to, "--yes")
             expect_eq("beyond the end" in said, warns, said)
             expect_eq(c.weir("topics", "consume", "t", "-g", "g").stdout, "v\n" * left, "unread records")

@@ -132,7 +132,7 @@ bool time_read(const char *text, int64_t *out_ms)
 {
 	if (*text == '@')
 		return time_read_ms(text + 1, out_ms);
-	if (!read_any(text, out_ms))
+	if (!read_any(strcmp(text, "now") == 0 ? "0s" : text, out_ms))
 		return false;
 	*out_ms = i64_max(*out_ms, 0);
 	return true;

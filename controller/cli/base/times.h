@@ -3,8 +3,8 @@
 #include "controller/cli/base/cli.h"
 
 /* "2026-03-01", "2026-03-01T12:00", "2026-03-01T12:00:00.123Z" (UTC), as we print them, or with a
- * zone such as "+01:00"; "90s", "15m", "2h", "1d", "PT2H": so long ago; "@" and what time_read_ms
- * takes.  Milliseconds of the wall clock; false: it is none of them. */
+ * zone such as "+01:00"; "90s", "15m", "2h", "1d", "PT2H": so long ago; "now"; "@" and the number
+ * of time_read_ms.  Milliseconds of the wall clock; false: it is none of them. */
 must_check bool time_read(const char *text, int64_t *out_ms);
 /* Ten digits are a time of today in seconds, and early 1970 in milliseconds. */
 bool time_looks_like_seconds(int64_t n);

@@ -56,15 +56,15 @@ const char *profile_strip_listener_names(struct cli *cli, const char *list)
 	struct str rest = str_of(list), one;
 	struct text t;
 
-	if (!list || !strstr(list, "://"))
-		return list;
+	if (!list)
+		return NULL;
 	text_init(&t, arena_must(&cli->mem, rest.n + 1), rest.n + 1);
 	while (str_cut(&rest, ',', &one)) {
 		const char *sign = memmem(one.at, one.n, "://", 3),
 			   *from = sign ? sign + 3 : one.at;
 
-		text_printf(&t, "%.*s%s", (int)(one.at + one.n - from), from,
-			    str_null(rest) ? "" : ",");
+		one = str_trim((struct str){ from, (size_t)(one.at + one.n - from) });
+		text_printf(&t, "%.*s%s", (int)one.n, one.at, str_null(rest) ? "" : ",");
 	}
 	return t.at;
 }

@@ -37,5 +37,5 @@ int profile_list(struct cli *, const char ***names);
 const char *profile_get_addresses(struct cli *, struct str text, const char *key);
 /* Checks "host:port,...".  False: an error was printed. */
 must_check bool profile_check_addresses(struct cli *, const char *list);
-/* Turns each NAME://host:port of a list into host:port.  NULL stays NULL. */
+/* Turns each NAME://host:port of a list into host:port, without blanks.  NULL stays NULL. */
 const char *profile_strip_listener_names(struct cli *, const char *list);

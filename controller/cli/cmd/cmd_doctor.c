@@ -55,12 +55,12 @@ static bool is_loopback(const char *host)
 }
 
 /* Was the cluster asked under an address that is not this machine's own? */
-static bool asked_from_afar(const struct cli *cli)
+static bool asked_from_afar(struct cli *cli)
 {
-	const char *asked = cli_flag(cli, "bootstrap");
+	const struct routes *routes = cluster_get_routes(cli);
 
-	return asked && strncmp(asked, "127.", 4) != 0 && strncmp(asked, "localhost", 9) != 0 &&
-	       strncmp(asked, "[::1]", 5) != 0;
+	return cli_flag(cli, "bootstrap") && routes->n_bootstrap > 0 &&
+	       !is_loopback(routes->v[0].address.host);
 }
 
 static const char *why_text(struct cli *cli, enum err e, const char *host)
