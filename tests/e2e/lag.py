@@ -43,7 +43,7 @@ def owns(member):
 
 
 def lag_of(c, group):
-    return next((g for g in c.json("groups", "lag")["items"] if g["group"] == group), None)
+    return next((g for g in c.json("groups", "lag", check=False)["items"] if g["group"] == group), None)
 
 
 def rows(c, *args):

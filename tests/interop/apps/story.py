@@ -86,7 +86,8 @@ def live(c, command, conf):
         w.write()
         all_read(first, second)
     seen += first.read + second.read
-    lag = c.json("groups", "lag", conf["group"])["items"][0]
+    wait_for(lambda: c.weir("groups", "lag", conf["group"], check=False).returncode == 0, 60, "a complete lag")
+    lag = c.json("groups", "lag", conf["group"], check=False)["items"][0]
     expect_eq((lag["members"], lag["lag"]), (0, 0), "members and lag of who has read all")
     w.write()
     with Member(command, conf) as third:
