@@ -41,8 +41,9 @@ static void append_bytes(struct codec_buf *to, const void *at, size_t n)
 static void append_text(struct codec_buf *to, struct str text)
 {
 	uint8_t length[VARINT_MAX];
+	size_t n = varint_put(length, (int32_t)text.n);
 
-	append_bytes(to, length, varint_put(length, (int32_t)text.n));
+	append_bytes(to, length, n);
 	append_bytes(to, text.at, text.n);
 }
 

@@ -59,7 +59,7 @@ int main(int argc, char **argv)
 	for (int i = 0; i < HANDSHAKES && is_fine; i++)
 		is_fine = run_handshake(server, client, &server_us);
 	if (is_fine)
-		printf("server_us=%.0f\n", server_us / HANDSHAKES);
+		printf("server_us=%.0f\n", server_us / (double)HANDSHAKES);
 	ERR_print_errors_fp(stderr);
 	SSL_CTX_free(server);
 	SSL_CTX_free(client);
