@@ -88,7 +88,9 @@ CPPFLAGS += -D_GNU_SOURCE -I. -I$(GEN) $(PKG_CFLAGS)
 CFLAGS   += -std=gnu11 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)=.
 # Compute as on x86, where char is signed and a * b + c is rounded twice.
 CFLAGS   += $(if $(filter x86_64%,$(shell $(CC) -dumpmachine 2>/dev/null)),,-fsigned-char -ffp-contract=off)
-LDFLAGS  += $(filter -fsanitize=address -fsanitize=undefined -fsanitize=thread,$(MODE)) -pie \
+# With the sanitizers' tables a PIE needs 300,000 relocations at each start, and tests start thousands.
+PIE      := $(if $(filter asanubsan,$(BUILD)),-no-pie,-pie)
+LDFLAGS  += $(filter -fsanitize=address -fsanitize=undefined -fsanitize=thread,$(MODE)) $(PIE) \
 	-Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code,--as-needed
 # Our functions must not replace those of the same name in a shared library: Jansson has json_object.
 LDFLAGS  += -Wl,--exclude-libs,libcommon.a:libbroker.a:libcontroller.a:libcli.a
