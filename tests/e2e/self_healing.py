@@ -98,6 +98,14 @@ def check_load(c, load):
     load.check(replicas=None)
 
 
+def kill_after_checkpoint(c, broker):
+    """Until its next checkpoint, a replica that has moved away looks lost to the final check of the files."""
+    wait_until_balanced(c)
+    wait_for(lambda: "directory is missing" not in c.weir("log", "verify", f"{c.nodes[broker]['dir']}/data", check=False).stdout,
+             60, "a checkpoint without the moved replicas")
+    c.kill(broker)
+
+
 @test
 def a_cluster_grows_to_five_brokers_and_loses_one():
     with Cluster(conf=BROKER_CONF, controller_conf=NEVER_FENCED) as c:
@@ -110,7 +118,7 @@ def a_cluster_grows_to_five_brokers_and_loses_one():
             c.refresh()
             wait_until_even(c, [1, 2, 3, 4, 5])
             load.progress(20)
-            c.kill(2)
+            kill_after_checkpoint(c, 2)
             wait_until_even(c, [1, 3, 4, 5])
             load.progress(20)
         wait_until_balanced(c)
