@@ -302,8 +302,8 @@ static void handle_error(struct consume *c, struct consume_partition *p,
 		p->is_stale = true;
 	if (p && p->is_stale)
 		c->code = cli_fail(c->cli, CLI_FAILED,
-				   "%s-%d: cannot continue at offset %" PRId64
-				   ": the records there were deleted, or the log ends before it",
+				   "%s-%d was truncated, or unread records were deleted: "
+				   "cannot continue at offset %" PRId64,
 				   p->topic->name, p->id, p->from);
 	else if (p)
 		c->code = rdkafka_fail(c->cli, e, "read %s-%d at offset %" PRId64, p->topic->name,
