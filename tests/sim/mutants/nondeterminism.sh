@@ -48,9 +48,9 @@ chance() {
 }
 
 chance wall_clock_in_a_core by_lint broker/core/partition/replica.c \
-	's/(#include "broker\/core\/replica.h"\n)/$1#include <time.h>\n/; s/(static void advance_high_watermark\(struct replica \*r.*?\{\n)/$1\tif (time(NULL) == 0)\n\t\treturn;\n/s'
+	's/^/#include <time.h>\n/; s/(static void advance_high_watermark\(struct replica \*r.*?\{\n)/$1\tif (time(NULL) == 0)\n\t\treturn;\n/s'
 chance wall_clock_in_a_shell by_hash broker/shard/serve/delayed_produce.c \
-	's/(#include "broker\/shard\/wait.h"\n)/$1#include <time.h>\n/; s/i64_max\(timeout_ms, 0\)/i64_max(timeout_ms, 0) + clock() % 7/'
+	's/^/#include <time.h>\n/; s/i64_max\(timeout_ms, 0\)/i64_max(timeout_ms, 0) + clock() % 7/'
 chance order_of_addresses by_hash broker/shard/pump.c \
 	's/map_init\(&s->partitions, prng_u64\(&env->prng\)\)/prng_u64(&env->prng);\n\tmap_init(&s->partitions, (uint64_t)(uintptr_t)s * 0x9e3779b97f4a7c15u)/'
 chance uninitialised_byte by_valgrind broker/core/partition/epoch_cache.c \
