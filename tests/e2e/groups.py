@@ -14,7 +14,7 @@ from lib.members import Member, consumer, shares
 
 
 def fill(c, topic, first, last, partitions):
-    p = producer(c)
+    p = producer(c, enable_idempotence=True)    # a retry during a failover must not repeat records
     for i in range(first, last):
         p.produce(topic, str(i).encode(), partition=i % partitions)
     expect_eq(p.flush(30 * PATIENCE), 0, "records not acknowledged")
