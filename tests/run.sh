@@ -126,20 +126,18 @@ run_unit_tests() {
 	run_part tsan,sanitized-unit tsan-unit $tsan unit T="unit/net unit/base/buf unit/env unit/rpc"
 }
 
-# run_release_tests [MAKE_ARGUMENT]
 run_release_tests() {
 	run_part quick e2e-smoke $make e2e T=smoke
-	run_part e2e e2e $make e2e T="$E2E" "$@"
-	run_part upgrade upgrade $make upgrade "$@"
-	run_part combined combined $make combined N=12 SHRINK=no "$@"
+	run_part e2e e2e $make e2e T="$E2E"
+	run_part upgrade upgrade $make upgrade
+	run_part combined combined $make combined N=12 SHRINK=no
 	run_part pages pages $make pages
 	run_part packages packages $make packages
 	run_part interop interop $make interop T=app_
 }
 
-# run_sanitized_tests [MAKE_ARGUMENT]
 run_sanitized_tests() {
-	run_part asan,sanitized-e2e asan-e2e $asan e2e T="$E2E" "$@"
+	run_part asan,sanitized-e2e asan-e2e $asan e2e T="$E2E"
 	run_part tsan,sanitized-e2e tsan-e2e $tsan e2e T=acks
 }
 
@@ -149,16 +147,8 @@ run_steps() {
 	run_static_checks &
 	run_simulations &
 	run_unit_tests
-	if is_wanted e2e && is_wanted asan,sanitized-e2e; then
-		# Side by side, each with fewer programs than alone: the end of one part leaves no gap.
-		cores=$(($(nproc) < 4 ? $(nproc) : 4))
-		run_sanitized_tests WAITING_JOBS="${WAITING_JOBS:-$((3 * cores / 2))}" &
-		run_release_tests WAITING_JOBS="${WAITING_JOBS:-$((2 * cores))}"
-		wait $!
-	else
-		run_release_tests
-		run_sanitized_tests
-	fi
+	run_release_tests
+	run_sanitized_tests
 	rm $busy
 	wait
 }
