@@ -393,5 +393,26 @@ def rights_on_a_topic_list_and_purge_it_but_restoring_needs_the_cluster():
         expect_eq(items(c), [], "the trash")
 
 
+@test
+def a_removed_directory_is_in_no_checkpoint():
+    """Otherwise `weir log verify` reports it as lost after a kill."""
+    def read_checkpoint(broker):
+        with open(c.nodes[broker]["dir"] + "/data/replication-offset-checkpoint") as f:
+            return f.read()
+    with Cluster(2, conf={"replica.high.watermark.checkpoint.interval.ms": 3600000}) as c:
+        c.create("moved", [[1]], file_delete_delay_ms=0)
+        c.create("purged", [[2]])
+        for topic in ("moved", "purged"):
+            write(c, topic, 5)
+        c.weir("local", "down")
+        restart_all(c)
+        expect("moved 0 5" in read_checkpoint(1) and "purged 0 5" in read_checkpoint(2), "the stop wrote no checkpoints")
+        c.weir("replicas", "reassign", "--topics", "moved", "--to", "2")
+        wait_for(lambda: not entries(c, 1, "moved-0*"), 30, "the moved replica's directory to be removed")
+        expect("moved" not in read_checkpoint(1), "the checkpoint lists a removed directory")
+        delete(c, "purged", "--purge")
+        wait_for(lambda: "purged" not in read_checkpoint(2), 30, "a checkpoint without the purged topic")
+
+
 if __name__ == "__main__":
     main()

@@ -10,6 +10,7 @@
 #include "broker/log/format/logdir.h"
 #include "broker/log/format/meta_properties.h"
 #include "broker/log/format/partition_meta.h"
+#include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/trash/trash.h"
@@ -17,6 +18,9 @@
 #include "common/base/log.h"
 
 #define SHORT_AGAIN_MS 1000
+#define CHECKPOINT_POLL_MS 20
+#define CHECKPOINT_WAIT_MS 5000 /* another log directory may keep a round from completing */
+
 struct removal {
 	struct list node;   /* on shard->deletions */
 	struct list queued; /* on shard->renames or ->renaming */
@@ -40,7 +44,8 @@ struct removal {
 	bool is_put_off;  /* no descriptor or no space: the same again after a pause */
 	bool lacks_name;  /* dirs_name_take: the same, after a shorter one */
 	int64_t delay_ms;
-	int64_t bytes; /* its part of dir->deleted_bytes */
+	int64_t retired_ms; /* when the partition's name became free */
+	int64_t bytes;      /* its part of dir->deleted_bytes */
 };
 static struct removal *removal_new(struct shard *, int dir, struct uuid topic_id);
 static void count_log(struct removal *, const struct partition *);
@@ -87,6 +92,7 @@ void removal_of_retired(struct partition *p, int dir, const char *retired)
 
 	snprintf(r->retired, sizeof(r->retired), "%s", retired);
 	r->is_retired = true;
+	r->retired_ms = env_mono_ms(p->shard->env);
 	r->delay_ms = p->conf.file_delete_delay_ms;
 	count_log(r, p);
 	start_delay(r);
@@ -319,7 +325,9 @@ static void renamed(struct removal *r)
 	}
 	if (r->found && r->is_retired)
 		atomic_store(&r->found->taken, true); /* nothing is left there to be recovered */
+	r->retired_ms = env_mono_ms(s->env);
 	if (r->has_manifest && r->is_retired) {
+		checkpoints_hurry(s->broker); /* a purge may follow at once */
 		removal_free(r);
 		return;
 	}
@@ -329,15 +337,30 @@ static void renamed(struct removal *r)
 	start_delay(r);
 }
 
+/* After a crash, a checkpoint that lists a partition without a directory looks like lost data.
+ * A full disk needs the space first. */
+static bool waits_for_checkpoint(const struct removal *r)
+{
+	struct broker *b = r->shard->broker;
+
+	return r->is_retired && atomic_load(&b->checkpointed_ms) <= r->retired_ms &&
+	       env_mono_ms(r->shard->env) - r->retired_ms < CHECKPOINT_WAIT_MS &&
+	       !dirs_is_full(b->dirs, r->dir);
+}
+
 static void delay_over(void *arg)
 {
 	struct removal *r = arg;
 
 	r->is_delayed = false;
-	if (r->is_renamed || r->is_retired)
+	if (waits_for_checkpoint(r)) {
+		checkpoints_hurry(r->shard->broker);
+		timer_after_ms(r->shard->env, &r->timer, CHECKPOINT_POLL_MS);
+	} else if (r->is_renamed || r->is_retired) {
 		env_submit(r->shard->env, &r->job);
-	else
+	} else {
 		queue_rename(r);
+	}
 }
 
 static void remove_work(struct job *job)
