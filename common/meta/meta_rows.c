@@ -50,10 +50,16 @@ void meta_rows_put(struct meta_rows *t)
  * position behind the last row belongs to the last child. */
 static int32_t find_child(const struct meta_rows *t, int32_t *at)
 {
-	int32_t i = 0;
+	int32_t i = 0, last = t->n_items - 1;
 
-	while (i < t->n_items - 1 && t->ends[i] <= *at)
-		i++;
+	while (i < last) {
+		int32_t mid = i + (last - i) / 2;
+
+		if (t->ends[mid] <= *at)
+			i = mid + 1;
+		else
+			last = mid;
+	}
 	*at -= i > 0 ? t->ends[i - 1] : 0;
 	return i;
 }

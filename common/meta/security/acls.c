@@ -208,20 +208,29 @@ static int cmp(const struct acl *a, const struct acl *b, enum acl_key key)
 	return order != 0 ? order : a->op != b->op ? a->op - b->op : a->permission - b->permission;
 }
 
+struct bound {
+	const struct acl *acl;
+	enum acl_key key;
+	bool behind;
+};
+
+/* A bound lies between two rows, so it equals none. */
+static int compare_with_bound(const void *row, const void *arg)
+{
+	const struct bound *b = arg;
+	int order = cmp(row, b->acl, b->key);
+
+	if (order != 0)
+		return order;
+	return b->behind ? -1 : 1;
+}
+
 int32_t acls_find(const struct meta_rows *t, const struct acl *a, enum acl_key key, bool behind)
 {
-	int32_t lo = 0, hi = t->n;
+	int32_t at;
 
-	while (lo < hi) {
-		int32_t mid = lo + (hi - lo) / 2;
-		int order = cmp(acl_at(t, mid), a, key);
-
-		if (order < 0 || (order == 0 && behind))
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	(void)meta_rows_find(t, compare_with_bound, &(struct bound){ a, key, behind }, &at);
+	return at;
 }
 
 bool acls_has(const struct meta_rows *t, const struct acl *a)
