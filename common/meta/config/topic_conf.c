@@ -337,7 +337,10 @@ enum err topic_conf_check_default(struct str broker_name, struct str value, char
 		snprintf(why, cap, "%s=0: %s", row->alias, TOPIC_CONF_KEEPS_NOTHING);
 		return ERR_LIMIT;
 	}
-	return topic_conf_check(broker_name, value, why, cap);
+	if (topic_conf_row(broker_name))
+		return topic_conf_check(broker_name, value, why, cap);
+	snprintf(why, cap, "%.*s is not a default of topics", (int)broker_name.n, broker_name.at);
+	return ERR_NOT_FOUND;
 }
 
 /* Rows without an alias exist for topics only. */
