@@ -18,7 +18,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define LOOK_EVERY_MS 2
+#define LOOK_EVERY_MS 10
 #define ASK_MS 2000
 #define BASE_STEP 1000
 #define EPHEMERAL_FIRST 32768 /* net.ipv4.ip_local_port_range */

@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define LOOK_EVERY_MS 2
+#define LOOK_EVERY_MS 10
 #define PATH_BYTES 4096
 #define FLAG_EXITING 4 /* PF_EXITING of the kernel */
 
