@@ -45,7 +45,9 @@ FLAGS_release   = -O2 $(HARDEN)
 FLAGS_debug     = -Og
 FLAGS_asan      = -O1 $(SAN_address)
 FLAGS_ubsan     = -O1 $(SAN_undefined)
-FLAGS_asanubsan = -O1 $(SAN_address) $(SAN_undefined)
+# The tables for UBSan's messages double the cost of starting a program, and tests start tens of
+# thousands.  So this build traps, and reports only the stack; BUILD=ubsan also names the fault.
+FLAGS_asanubsan = -O1 $(SAN_address) $(SAN_undefined) -fsanitize-undefined-trap-on-error
 FLAGS_tsan      = -O0 -fsanitize=thread
 FLAGS_fuzz      = -O1 $(SAN_address) $(SAN_undefined) -fsanitize=fuzzer-no-link
 MODE := $(FLAGS_$(BUILD))
@@ -88,10 +90,15 @@ CPPFLAGS += -D_GNU_SOURCE -I. -I$(GEN) $(PKG_CFLAGS)
 CFLAGS   += -std=gnu11 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)=.
 # Compute as on x86, where char is signed and a * b + c is rounded twice.
 CFLAGS   += $(if $(filter x86_64%,$(shell $(CC) -dumpmachine 2>/dev/null)),,-fsigned-char -ffp-contract=off)
-# With the sanitizers' tables a PIE needs 300,000 relocations at each start, and tests start thousands.
-PIE      := $(if $(filter asanubsan,$(BUILD)),-no-pie,-pie)
-LDFLAGS  += $(filter -fsanitize=address -fsanitize=undefined -fsanitize=thread,$(MODE)) $(PIE) \
-	-Wl,-z,relro,-z,now,-z,noexecstack,-z,separate-code,--as-needed
+ifeq ($(BUILD),asanubsan)
+# Without hardening, a start needs few relocations.
+LDFLAGS  += -no-pie
+SANITIZER_OPTIONS := $(B)/obj/tests/sanitizer/options.o
+else
+LDFLAGS  += -pie -Wl,-z,relro,-z,now,-z,separate-code
+endif
+LDFLAGS  += $(filter -fsanitize=address -fsanitize=undefined -fsanitize=thread,$(MODE)) \
+	-Wl,-z,noexecstack,--as-needed
 # Our functions must not replace those of the same name in a shared library: Jansson has json_object.
 LDFLAGS  += -Wl,--exclude-libs,libcommon.a:libbroker.a:libcontroller.a:libcli.a
 
@@ -125,7 +132,7 @@ TEST_C       := $(filter %_test.c,$(call find_c,tests/unit tests/wire tests/stor
 TESTLIB_C    := $(filter-out %_test.c,$(call find_c,tests/lib tests/unit tests/wire tests/story tests/perf/lib))
 FUZZ_C       := $(sort $(wildcard tests/fuzz/*.c))
 # A program of its own per file.
-TOOL_C       := $(filter-out %_test.c,$(wildcard tests/perf/*.c tests/e2e/*.c))
+TOOL_C       := $(filter-out %_test.c,$(wildcard tests/perf/*.c tests/e2e/*.c tests/sanitizer/faults.c))
 SIM_C        := $(call find_c,tests/sim)
 
 PROGRAMS := $(if $(wildcard broker/main.c),$(B)/weir-broker) \
@@ -246,6 +253,7 @@ $(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter
 	$(PKG_LIBS)
 endef
 
+$(PROGRAMS) $(TESTS) $(TOOLS) $(FUZZERS): $(SANITIZER_OPTIONS)
 $(B)/weir-broker: $(B)/obj/broker/main.o $(LIBBROKER) $(LIBCOMMON)
 	$(link)
 $(B)/weir-controller: $(B)/obj/controller/main.o $(LIBCONTROLLER) $(LIBCOMMON)

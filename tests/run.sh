@@ -28,7 +28,14 @@ for step in $steps; do
 	echo "run.sh: there is no step $step; the steps are: $all_steps $selections" >&2
 	exit 2
 done
-began=$(date +%s)
+
+# The time that an average core has worked since the boot.  No schedule makes a run shorter than its share.
+read_busy_seconds() {
+	awk -v hz="$(getconf CLK_TCK)" '$1 == "cpu" { ticks = $2 + $3 + $4 + $7 + $8 } /^cpu[0-9]/ { cores++ }
+		END { printf "%d\n", ticks / hz / cores }' /proc/stat
+}
+
+began=$(date +%s) busy_before=$(read_busy_seconds)
 [ "$steps" = quick ] || clients=clients
 sh deploy/setup.sh build test $clients || exit 1
 
@@ -118,6 +125,7 @@ run_simulations() {
 run_unit_tests() {
 	run_part lint,quick runner-selftest tests/lib/selftest.py
 	run_part combined,quick combined-model tests/combined/selftest.py
+	run_part asan,sanitized-unit sanitizer-selftest tests/sanitizer/selftest.sh build/asanubsan/tests/sanitizer/faults
 	for kind in unit wire story; do
 		run_part plain,quick $kind $make $kind
 		run_part asan,sanitized-unit asan-$kind $asan $kind
@@ -157,7 +165,7 @@ run_steps() {
 trap 'trap "" TERM; kill 0; exit 130' INT
 run_steps
 tests/lib/cache.py trim
-echo "took $(($(date +%s) - began)) s"
+echo "took $(($(date +%s) - began)) s; the cores were busy for $(($(read_busy_seconds) - busy_before)) s"
 for verdict in SKIP FAIL; do
 	(cd $logs && grep -aH "^$verdict " ./*.log) | sed 's,^\./\([^:]*\)\.log:,\1: ,' | cut -c 1-400
 done
