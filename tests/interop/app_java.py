@@ -10,7 +10,8 @@ from apps.story import DELEGATED, MECHANISMS, PATIENCE, Logins, application, exp
 need("javac")
 *JAVA, JARS = java("kafka-tools-4.4.0", "org.apache.kafka:kafka-tools:4.4.0")
 CLASSES = tempfile.TemporaryDirectory()
-subprocess.run(["javac", "-proc:none", "-cp", JARS, "-d", CLASSES.name, os.path.join(APPS, "App.java")], check=True, timeout=600)
+subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", JARS, "-d", CLASSES.name, os.path.join(APPS, "App.java")],
+               check=True, timeout=600)
 
 
 def tool(name, login, *args, code=0):

@@ -34,7 +34,7 @@ weir topics create t >/run/said
 before=$(pid)
 dpkg-deb -R PACKAGE /run/next
 sed -i 's/^Version: .*/&.next/' /run/next/DEBIAN/control
-dpkg-deb -b /run/next /run/next.deb >/run/said
+dpkg-deb -Znone -b /run/next /run/next.deb >/run/said
 echo ::: said by the upgrade; apt install /run/next.deb
 echo ::: broker after the upgrade; [ $before = $(pid) ]; readlink /proc/$(pid)/exe; weir topics list -o name
 systemctl restart weir-broker@1

@@ -283,7 +283,7 @@ def main(setup=lambda: None):
             print(f"SKIP {fn.__name__} {why}", flush=True)
         except Failed as why:
             failed += 1
-            print(f"FAIL {fn.__name__} {why}", flush=True)
+            print(f"FAIL {fn.__name__}", *str(why).split(), flush=True)    # the summary repeats only this line
         except Exception as why:  # a crash of the test itself is a failure with its trace
             failed += 1
             traceback.print_exc()

@@ -137,7 +137,7 @@ def java(name, *artifacts):
     if not there or any(not os.path.exists(os.path.join(there, j)) for j in jars):
         need("mvn")
         there = once(name_content(name, artifacts), lambda d: copy_jars(d, artifacts))
-    return ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-cp", there + "/*"]
+    return ["java", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", there + "/*"]
 
 
 def copy_jars(d, artifacts):

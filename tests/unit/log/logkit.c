@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define BATCH_BYTES_MAX 70000
+#define RECORD_OVERHEAD_BYTES 64
 
 static void read_one(struct kit *, int64_t offset, int64_t bound, int64_t max_bytes, bool min_one);
 static int find_batch(const struct kit *, int64_t offset);
@@ -76,7 +76,8 @@ void kit_close(struct kit *k)
 static struct kit_batch make_batch(struct kit *k, int64_t base, int records, int value_bytes,
 				   int64_t timestamp_ms)
 {
-	size_t cap = BATCH_BYTES_MAX + (size_t)value_bytes;
+	size_t cap = BATCH_HEADER_BYTES +
+		     (size_t)records * (RECORD_OVERHEAD_BYTES + (size_t)value_bytes);
 	char *value = mem_alloc(cap);
 	uint8_t *at = mem_alloc(cap);
 	struct batch_builder builder;
