@@ -14,9 +14,9 @@
 
 /* For AddressSanitizer, which asks this by its name: a killed process of the simulator abandons its
  * memory, and so does a broker that is not stopped. */
-const char *__asan_default_options(void);
+const char *__lsan_default_options(void);
 
-const char *__asan_default_options(void)
+const char *__lsan_default_options(void)
 {
 	return "detect_leaks=0";
 }

@@ -13,9 +13,9 @@
 #include "tests/story/txnworld.h"
 
 /* Processes of the simulator end as real ones do, and free nothing. */
-const char *__asan_default_options(void);
+const char *__lsan_default_options(void);
 
-const char *__asan_default_options(void)
+const char *__lsan_default_options(void)
 {
 	return "detect_leaks=0";
 }
