@@ -10,6 +10,7 @@
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/tasks/move.h"
 #include "broker/shard/tasks/pass.h"
+#include "broker/shard/trash/trash.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/config/balancer_conf.h"
 
@@ -137,12 +138,13 @@ static Weir__TopicLoad *describe_topic(const struct row *rows, size_t n, struct 
 }
 
 /* The files of a replica that has just left count as free.  Otherwise each move would shrink the
- * disk until they are deleted, and call for the next move. */
+ * disk until they are deleted, and call for the next move.  So does the trash, which gives way. */
 static Weir__DiskLoad *describe_disk(const struct load_reporter *r, int dir, struct arena *a)
 {
 	const struct dir *d = &r->broker->dirs->v[dir];
 	Weir__DiskLoad *out = arena_must(a, sizeof(*out));
 	int64_t bytes = r->dir_bytes[dir] + atomic_load(&d->deleted_bytes) +
+			trash_get_reclaimable_bytes(r->broker->trash, dir) +
 			i64_min(atomic_load(&d->free_bytes), FREE_BYTES_MAX);
 
 	weir__disk_load__init(out);

@@ -25,6 +25,9 @@
 #define CHANGE_WAIT_MS 5000
 #define URGENT_MS 12000 /* an idle partition among thousands is looked at every 10 s */
 #define FULL_GRACE_MS 3000
+#define MEASURE_MS 30000
+#define MEASURE_ENTRY_MS 10                   /* a large trash is measured less often */
+#define RECLAIMABLE_BYTES_MAX (INT64_MAX / 4) /* a manifest may claim any size */
 #define MARGIN_BYTES_MAX (INT64_C(4) << 30)
 #define ENTRIES_MAX 50000 /* of one rank in one log directory; then the oldest go */
 #define TRIM_MARGINS 2    /* repeated trims leave so many times the free space of other entries */
@@ -40,11 +43,13 @@ struct trash {
 	_Atomic bool has_changed;
 	_Atomic bool has_staged[BROKER_DIRS_MAX];
 	_Atomic int64_t urgent_until_ms;
+	_Atomic int64_t reclaimable_bytes[BROKER_DIRS_MAX];
 	/* The job's, while there is one. */
 	struct trash_call *call; /* NULL: it only expires */
 	struct prng prng;
 	struct trash_index index[BROKER_DIRS_MAX];
 	int64_t expires_ms[BROKER_DIRS_MAX]; /* of the next entry */
+	int64_t measure_ms[BROKER_DIRS_MAX]; /* when the entries are measured next; 0: never */
 	bool has_trims[BROKER_DIRS_MAX];
 	int64_t trim_evicted_ms[BROKER_DIRS_MAX]; /* a repeated one, before its time; 0: never */
 	int64_t floor_ms;                         /* trash_retention.h */
@@ -126,6 +131,11 @@ bool trash_is_urgent(const struct broker *b, int dir)
 	       (b->trash && env_mono_ms(b->trash->env) < atomic_load(&b->trash->urgent_until_ms));
 }
 
+int64_t trash_get_reclaimable_bytes(const struct trash *t, int dir)
+{
+	return atomic_load(&t->reclaimable_bytes[dir]);
+}
+
 void trash_begin_change(struct trash *t)
 {
 	atomic_fetch_add(&t->n_changing, 1);
@@ -176,12 +186,18 @@ void trash_send(struct trash_call *c)
 	call_send(&c->call);
 }
 
+static bool is_measurement_due(const struct trash *t, int dir)
+{
+	return t->measure_ms[dir] != 0 && t->measure_ms[dir] <= env_mono_ms(t->env);
+}
+
 static bool has_work(const struct trash *t)
 {
 	for (int i = 0; i < t->broker->dirs->n; i++)
 		if (t->expires_ms[i] != TRASH_NEVER &&
 		    (t->expires_ms[i] <= env_mono_ms(t->env) || trash_is_short(t->broker, i, 0) ||
 		     (t->has_trims[i] && trash_is_short_for_trims(t->broker, i)) ||
+		     is_measurement_due(t, i) ||
 		     t->floor_ms != trash_retention_get_floor(t->broker->shards[0])))
 			return true;
 	return atomic_load(&t->has_changed);
@@ -324,6 +340,39 @@ static void expire_dir(struct trash *t, int dir)
 			t->trim_evicted_ms[dir] = now_ms;
 	}
 	mem_free(rows);
+}
+
+/* The size of a whole replica is known.  A part of a log shares segments with the log and grows
+ * without notice, so it counts only as measured, and is measured periodically. */
+static void count_reclaimable(struct trash *t, int dir)
+{
+	struct trash_index *x = &t->index[dir];
+	bool is_due = is_measurement_due(t, dir), has_parts = false;
+	struct map counted;
+	int64_t bytes = 0;
+
+	map_init(&counted, x->rows.seed);
+	STRMAP_FOR (slot, &x->rows) {
+		struct trash_row *row = slot->value;
+		const Weir__TrashEntry *e = row->entry;
+		bool is_part = trash_stage_copies(e);
+		int64_t size;
+
+		if (row->since_ms == TRASH_NEVER)
+			continue;
+		if (is_due)
+			trash_index_measure(x, row, &counted);
+		size = e->has_disk_bytes ? e->disk_bytes : is_part ? 0 : e->bytes;
+		bytes += i64_min(i64_max(size, 0), RECLAIMABLE_BYTES_MAX - bytes);
+		has_parts |= is_part;
+	}
+	map_fini(&counted);
+	atomic_store(&t->reclaimable_bytes[dir], bytes);
+	if (!has_parts)
+		t->measure_ms[dir] = 0;
+	else if (is_due || t->measure_ms[dir] == 0)
+		t->measure_ms[dir] =
+			env_mono_ms(t->env) + MEASURE_MS + (int64_t)x->rows.n * MEASURE_ENTRY_MS;
 }
 
 static void refuse(struct trash_call *c, enum kerr error, struct str message)
@@ -527,10 +576,12 @@ static void work(struct job *job)
 
 			trash_index_fini(&t->index[i]);
 			strmap_init(&t->index[i].rows, seed);
+			atomic_store(&t->reclaimable_bytes[i], 0);
 			continue;
 		}
 		if (has_changed && !t->call)
 			(void)scan_dir(t, i, TRASH_SCAN_NEW);
 		expire_dir(t, i);
+		count_reclaimable(t, i);
 	}
 }

@@ -40,6 +40,8 @@ bool trash_is_short(const struct broker *, int dir, int64_t more_bytes);
 bool trash_is_short_for_trims(const struct broker *, int dir);
 /* Short of space, or a purge was asked for a moment ago: no removal waits for its usual time. */
 bool trash_is_urgent(const struct broker *, int dir);
+/* The space that the trash would free in that log directory if it became short. */
+int64_t trash_get_reclaimable_bytes(const struct trash *, int dir);
 /* Around adding an entry: requests wait for it, and see it. */
 void trash_begin_change(struct trash *);
 void trash_end_change(struct trash *);
