@@ -96,6 +96,9 @@ def a_broker_without_descriptors_is_named_by_the_others():
 def replicas_that_share_a_rack_are_told():
     with Cluster() as c:
         for broker, rack in ((1, "a"), (2, "a"), (3, "b")):
+            if broker == 3:
+                wait_for(lambda: "broker 3 has no rack, but 2 of 3" in c.weir("cluster", "health", check=False).stdout, 30, "a warning")
+                wait_for(lambda: c.weir("cluster", "health", check=False).returncode == 0, 30, "health despite the warning")
             with open(f"{c.dir}/broker-{broker}/broker.properties", "a") as f:
                 f.write(f"broker.rack={rack}\n")
             c.restart(broker)

@@ -297,9 +297,34 @@ static bool is_in_one_rack(const struct image *im, const struct image_partition 
 	return true;
 }
 
+/* Returns a sentence if only some of the brokers that take replicas have a rack, or else NULL. */
+static const char *describe_missing_racks(struct arena *mem, const struct image *im)
+{
+	int32_t n_with = 0, n_without = 0, first = -1;
+
+	for (int32_t i = 0; i < im->n_brokers; i++) {
+		const struct image_broker *b = im->brokers[i];
+
+		if (b->is_fenced || b->is_drained)
+			continue;
+		if (b->rack.n > 0)
+			n_with++;
+		else if (n_without++ == 0)
+			first = b->id;
+	}
+	if (n_with == 0 || n_without == 0)
+		return NULL;
+	return arena_printf(mem,
+			    "broker %d has no rack, but %d of %d brokers have one, so new replicas "
+			    "are placed unevenly; set broker.rack on every broker",
+			    first, n_with, n_with + n_without)
+		.at;
+}
+
 static void judge_racks(struct arena *mem, const struct health_facts *v, struct health *h)
 {
 	struct finding f = { .check = "racks", .is_of_brokers = true };
+	const char *missing = describe_missing_racks(mem, v->image);
 	int n_racks = racks_of(v->image);
 
 	for (int32_t i = 0; n_racks > 1 && i < v->image->n_topics; i++)
@@ -314,6 +339,12 @@ static void judge_racks(struct arena *mem, const struct health_facts *v, struct 
 			     h->one_rack ? "would lose all replicas with" : "have all replicas in",
 			     n_racks)
 			.at;
+	if (missing) {
+		f.grade = GRADE_WARNING;
+		f.can_wait = h->one_rack == 0; /* racks are introduced by a rolling restart */
+		f.detail = f.can_wait ? missing : arena_printf(mem, "%s; %s", f.detail, missing).at;
+		f.next = "brokers list";
+	}
 	health_find(h, f);
 }
 
