@@ -120,6 +120,10 @@ def a_move_that_cannot_end_is_cancelled():
 def leaders_are_balanced_and_moved():
     with Cluster() as c:
         c.weir("topics", "create", "t", "--replicas", "1,2,3", "--replicas", "2,3,1", "--replicas", "1,3,2")
+        c.weir("configs", "set", "brokers/", "balancer.mode=auto")
+        wait_for(lambda: "weir balancer pause" in c.weir("leaders", "move", "--from", "1", "--dry-run").stderr, 30, "a warning")
+        c.weir("balancer", "pause")
+        wait_for(lambda: "balancer" not in c.weir("leaders", "move", "--from", "1", "--dry-run").stderr, 30, "no warning")
         c.weir("leaders", "move", "--from", "1")
         leads = {i["broker"]: i["leaders"] for i in c.json("leaders", "list")["items"]}
         expect_eq((leads[1], sum(leads.values())), (0, 3), "leaders after the move")

@@ -3,6 +3,7 @@
  * An unclean election needs two flags, because it can lose records; what each partition looked like
  * before is kept to say what changed. */
 #include "common/base/text.h"
+#include "common/meta/config/balancer_conf.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/client/link.h"
@@ -292,6 +293,19 @@ static int move_leaders(struct cli *cli, struct view *v, struct plan *plan)
 	return code;
 }
 
+/* The balancer leaves the reordered partitions alone, but evens out the traffic with the others. */
+static void warn_of_balancer(const struct image *im, int32_t id)
+{
+	if (im->is_balancer_paused || image_broker(im, id)->is_drained ||
+	    (balancer_conf_of(im).mode != BALANCER_AUTO && !im->is_balancer_applying))
+		return;
+	fprintf(stderr,
+		"warning: the balancer is active, and may make broker %d the leader of other "
+		"partitions. To prevent that: weir brokers drain %d, or weir balancer pause, which "
+		"also stops the repair of lost replicas\n",
+		id, id);
+}
+
 int cmd_leaders_move(struct cli *cli)
 {
 	const char *from = cli_flag(cli, "from");
@@ -318,6 +332,8 @@ int cmd_leaders_move(struct cli *cli)
 		move_print_plan(cli, &plan);
 	else
 		code = move_leaders(cli, &v, &plan);
+	if (!code)
+		warn_of_balancer(v.image, id);
 out:
 	view_fini(&v);
 	return code;

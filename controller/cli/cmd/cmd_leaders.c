@@ -194,8 +194,10 @@ const struct cmd leaders_commands[] = {
 	  "weir leaders balance --dry-run", .json = JSON_ELECTIONS, .run = cmd_leaders_balance,
 	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
 	  .flags = { { "dry-run", 0, NULL, "only show the new leaders" } } },
-	{ "leaders move", "", 0, 0, "move leadership off a broker and keep it off",
-	  "Another in-sync replica becomes the preferred replica and the leader. No data moves.",
+	{ "leaders move", "", 0, 0, "move leadership off a broker",
+	  "Another in-sync replica becomes the preferred replica and the leader. No data moves.\n"
+	  "The balancer and new topics may give the broker other leaderships, unless it is "
+	  "drained.",
 	  "weir leaders move --from 3", .json = JSON_ELECTIONS " | " JSON_REASSIGNMENTS,
 	  .run = cmd_leaders_move, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
 	  .flags = { { "from", 0, "ID", "the broker that gives up its leaderships" },
