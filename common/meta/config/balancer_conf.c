@@ -28,11 +28,12 @@ const struct conf_row balancer_conf_rows[] = {
 	I64("balancer.min.bytes.per.second", min_rate, 0, LONGEST, "10485760",
 	    "a broker whose leader traffic deviates from the mean by less counts as even"),
 	I64("balancer.moves.max", moves_max, 1, 100, "3",
-	    "number of the balancer's copies in which one broker takes part at the same time"),
+	    "number of the balancer's copies in which one broker takes part at the same time; "
+	    "a repair waits only for other repairs"),
 	I64("balancer.interval.ms", interval_ms, 50, 3600000, "10000",
 	    "interval at which brokers report their load and the balancer plans"),
 	I64("balancer.settle.ms", settle_ms, 0, LONGEST, "120000",
-	    "time in which no move begins after a broker joined, left or returned, or another "
+	    "time in which only repairs begin after a broker joined, left or returned, or another "
 	    "controller became active"),
 	I64("balancer.move.stall.ms", stall_ms, 100, LONGEST, "600000",
 	    "a move that copies nothing for this long is cancelled and planned again"),

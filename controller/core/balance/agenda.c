@@ -1,7 +1,8 @@
 /* agenda.c - chooses the moves of a plan that begin now.
  *
- * A plan may be some seconds old, so each move is checked against the present image.  Moves begin
- * in the plan's order, but one that has to wait holds up only those of its own partition. */
+ * A plan may be some seconds old, so each move is checked against the present image.  Repairs,
+ * which replace lost replicas, begin first.  Other moves begin in the plan's order, but one that
+ * has to wait holds up only those of its own partition. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -11,8 +12,9 @@
 #define BYTES_BUDGET 2 /* sizes change while a series runs */
 
 struct broker_usage { /* by the tasks that are copying */
-	int32_t n_tasks;
+	int32_t n_tasks, n_repairs;
 	int64_t outgoing_bytes;
+	bool lacks_space; /* for a repair */
 };
 struct selection {
 	struct balance_executor *executor;
@@ -118,7 +120,7 @@ void balance_accept_agenda(struct balance_executor *x, const struct balance_fact
 		if (p != NULL)
 			p->is_empty = g->plan.before[i].n_replicas == 0;
 	}
-	x->progress.is_over |= g->plan.n_moves == 0 && x->n_tasks == 0;
+	x->progress.is_over |= g->plan.n_moves == 0 && x->n_tasks == 0 && !g->model.is_partial;
 }
 
 /* ---- whether a move may begin ---------------------------------------------------------------- */
@@ -130,25 +132,35 @@ static struct broker_usage *get_usage(const struct selection *s, int32_t broker)
 	return &s->usage[i >= 0 ? i : s->agenda->model.n_brokers];
 }
 
+static void take_slot(struct broker_usage *u, bool is_repair)
+{
+	u->n_tasks++;
+	u->n_repairs += is_repair;
+}
+
 static void count_task(struct selection *s, const struct balance_task *t)
 {
 	if (t->is_copied)
 		return;
 	s->n_copying++;
 	s->is_placing |= t->goal != BALANCE_LEADERS;
-	get_usage(s, t->to)->n_tasks++;
+	take_slot(get_usage(s, t->to), t->is_repair);
 	if (t->source != t->to)
-		get_usage(s, t->source)->n_tasks++;
-	get_usage(s, t->from)->outgoing_bytes += t->bytes;
+		take_slot(get_usage(s, t->source), t->is_repair);
+	if (!t->is_repair) /* a lost replica takes no space */
+		get_usage(s, t->from)->outgoing_bytes += t->bytes;
 }
 
-static bool has_slot(const struct selection *s, int32_t broker)
+/* A repair waits only for other repairs: any other copy may take hours. */
+static bool has_slot(const struct selection *s, int32_t broker, bool is_repair)
 {
-	return get_usage(s, broker)->n_tasks < s->facts->conf.moves_max;
+	const struct broker_usage *u = get_usage(s, broker);
+
+	return (is_repair ? u->n_repairs : u->n_tasks) < s->facts->conf.moves_max;
 }
 
 /* The plan counts on the space that earlier moves free, which they do only when they finish. */
-static bool has_space(const struct selection *s, const struct balance_move *m)
+static bool has_space(const struct selection *s, const struct balance_move *m, bool is_repair)
 {
 	const struct balance_agenda *g = s->agenda;
 	int32_t b = balance_locate_broker(&g->model, m->to);
@@ -159,8 +171,35 @@ static bool has_space(const struct selection *s, const struct balance_move *m)
 	capacity = g->model.brokers[b].disks[m->to_disk].capacity_bytes;
 	bytes = g->plan.before[b].disk_bytes[m->to_disk] + g->incoming_bytes[b][m->to_disk] +
 		m->bytes;
+	if (is_repair) /* as constraint_disk_ceiling, rounded up */
+		return bytes + outgoing <=
+		       capacity - capacity / 200 * (100 - s->facts->conf.disk_percent);
 	return outgoing > 0 ? bytes + outgoing <= capacity / 100 * s->facts->conf.disk_percent
 			    : bytes <= capacity;
+}
+
+/* Tells whether the target's space and the partition's size are known. */
+static bool has_figures(const struct selection *s, const struct balance_move *m,
+			const struct image_partition *p)
+{
+	const struct balance_model *model = &s->agenda->model;
+	const struct balance_partition *part = &model->partitions[m->partition];
+	const struct balance_executor *x = s->executor;
+	struct replica_load load;
+
+	if (!balance_has_fresh_report(s->facts, m->to))
+		return false;
+	if (!model->is_partial)
+		return true;
+	/* A broker without disks in the model had not reported when the plan was made. */
+	for (int32_t i = 0; i < p->isr.n; i++) {
+		int32_t b = balance_locate_broker(model, p->isr.v[i]);
+
+		if (b >= 0 && model->brokers[b].n_disks > 0 &&
+		    x->find_replica(x->arg, p->isr.v[i], part->topic_id, part->number, &load))
+			return true;
+	}
+	return false;
 }
 
 static bool has_disk_task(const struct balance_executor *x, const struct balance_partition *part)
@@ -203,7 +242,7 @@ static bool is_partition_ready(const struct selection *s, const struct balance_m
 /* ---- beginning it ---------------------------------------------------------------------------- */
 
 static void begin_task(struct selection *s, const struct balance_move *m, int32_t source,
-		       const struct balance_order *order)
+		       bool is_repair, const struct balance_order *order)
 {
 	struct balance_task t = { .kind = m->kind,
 				  .goal = m->goal,
@@ -215,6 +254,7 @@ static void begin_task(struct selection *s, const struct balance_move *m, int32_
 				  .from_disk = m->from_disk,
 				  .to_disk = m->to_disk,
 				  .bytes = m->bytes,
+				  .is_repair = is_repair,
 				  .progress_ms = s->facts->now_ms };
 
 	(void)snprintf(t.reason, sizeof(t.reason), "%s", order->reason);
@@ -222,7 +262,8 @@ static void begin_task(struct selection *s, const struct balance_move *m, int32_
 	count_task(s, &t);
 }
 
-static void begin_move(struct selection *s, const struct balance_move *m, int32_t source)
+static void begin_move(struct selection *s, const struct balance_move *m, int32_t source,
+		       bool is_repair)
 {
 	static const enum balance_order_kind kinds[] = {
 		[BALANCE_MOVE_REPLICA] = BALANCE_ORDER_REPLACE,
@@ -252,7 +293,7 @@ static void begin_move(struct selection *s, const struct balance_move *m, int32_
 		x->progress.done_moves++;
 		x->totals.n_finished++;
 	} else {
-		begin_task(s, m, source, &order);
+		begin_task(s, m, source, is_repair, &order);
 	}
 	if (m->kind != BALANCE_MOVE_LEADER && m->to_disk >= 0) {
 		g->incoming_bytes[b][m->to_disk] += m->bytes;
@@ -268,6 +309,7 @@ static void begin_move(struct selection *s, const struct balance_move *m, int32_
 		damper_note_move(&x->dampers[d], d == BALANCE_DAMP_BYTES ? BYTES_BUDGET : 1,
 				 s->facts->now_ms, get_shortest_rest_ms(s->facts));
 	g->is_begun[m - g->plan.moves] = true;
+	g->blocked_pass[m->partition] = g->pass;
 	g->left_moves--;
 	g->left_bytes -= m->bytes;
 }
@@ -278,35 +320,59 @@ static void note_wait(struct selection *s, const char *why)
 		s->why = why;
 }
 
-/* The cheap checks come first: a plan may have tens of thousands of moves.  Leader traffic is
- * evened out last, because the copies change it. */
-static void try_move(struct selection *s, const struct balance_move *m)
+/* Considers the move only if it is a repair, or only if it is none.  The cheap checks come first: a
+ * plan may have tens of thousands of moves. */
+static void try_move(struct selection *s, const struct balance_move *m, bool is_repair)
 {
 	const struct balance_facts *f = s->facts;
 	const struct balance_partition *part = &s->agenda->model.partitions[m->partition];
-	bool is_copy = m->kind != BALANCE_MOVE_LEADER, is_repair;
+	bool is_copy = m->kind != BALANCE_MOVE_LEADER;
 	const struct image_partition *p;
 	const struct image_topic *t;
 	int32_t source;
 
-	if ((m->goal == BALANCE_LEADERS && s->is_placing) ||
-	    (is_copy ? !has_slot(s, m->to) : s->n_elections >= ELECTIONS_PER_PASS))
+	if (s->agenda->blocked_pass[m->partition] == s->agenda->pass ||
+	    (is_copy ? !has_slot(s, m->to, is_repair) : s->n_elections >= ELECTIONS_PER_PASS))
 		return;
 	t = image_topic_by_id(f->image, part->topic_id);
-	if (t == NULL || (p = image_partition(t, part->number)) == NULL)
-		return;
-	is_repair = m->kind == BALANCE_MOVE_REPLICA && balance_is_replica_lost(f, p, m->from);
-	if (s->scope == BALANCE_SCOPE_URGENT && !is_repair && m->goal != BALANCE_CAPACITY)
+	if (t == NULL || (p = image_partition(t, part->number)) == NULL ||
+	    is_repair !=
+		    (m->kind == BALANCE_MOVE_REPLICA && balance_is_replica_lost(f, p, m->from)))
 		return;
 	source = m->kind == BALANCE_MOVE_DISK || image_ids_has(&p->isr, m->from) ? m->from
 										 : p->leader;
-	if (!is_partition_ready(s, m, p, is_repair))
+	if (!is_partition_ready(s, m, p, is_repair)) {
 		note_wait(s, "the partitions of the next moves have no leader, have replicas out "
 			     "of sync, or are being moved");
-	else if (is_copy && !has_space(s, m))
+	} else if (!has_figures(s, m, p)) {
+		return; /* the verdict names the broker */
+	} else if (is_copy && !has_space(s, m, is_repair)) {
+		get_usage(s, m->to)->lacks_space |= is_repair;
 		note_wait(s, "the disks of the next moves have too little free space");
-	else if (!is_copy || has_slot(s, source))
-		begin_move(s, m, source);
+	} else if (!is_copy || has_slot(s, source, is_repair)) {
+		begin_move(s, m, source, is_repair);
+	}
+}
+
+/* For a move that is no repair.  One that makes space for a repair is as urgent as the repair.
+ * Leader traffic is evened out last, because the copies change it. */
+static bool admit_move(struct selection *s, const struct balance_move *m)
+{
+	const struct balance_facts *f = s->facts;
+	int d = choose_damper(m->goal);
+
+	if (m->kind != BALANCE_MOVE_LEADER && get_usage(s, m->from)->lacks_space)
+		return true;
+	if (s->scope < BALANCE_SCOPE_URGENT)
+		return false;
+	if (d >= 0 && !damper_allows_move(&s->executor->dampers[d], f->image->is_balancer_applying,
+					  f->now_ms)) {
+		s->n_damped++;
+		return false;
+	}
+	if (s->scope == BALANCE_SCOPE_URGENT)
+		return m->goal == BALANCE_CAPACITY;
+	return m->goal != BALANCE_LEADERS || !s->is_placing;
 }
 
 const char *balance_begin_moves(struct balance_executor *x, const struct balance_facts *f,
@@ -322,21 +388,22 @@ const char *balance_begin_moves(struct balance_executor *x, const struct balance
 	for (int32_t i = 0; i < x->n_tasks; i++)
 		count_task(&s, &x->tasks[i]);
 	g->pass++;
-	for (int32_t i = 0; scope != BALANCE_SCOPE_NOTHING && i < g->plan.n_moves; i++) {
+	for (int32_t i = 0; scope != BALANCE_SCOPE_NOTHING && i < g->plan.n_moves; i++)
+		if (!g->is_begun[i] && g->plan.moves[i].goal == BALANCE_REPLICATION)
+			try_move(&s, &g->plan.moves[i], true);
+	for (int32_t i = 0; i < g->plan.n_moves; i++) {
 		const struct balance_move *m = &g->plan.moves[i];
-		int d = choose_damper(m->goal);
 
 		if (g->is_begun[i])
 			continue;
-		if (d >= 0 && !damper_allows_move(&x->dampers[d], is_applying, f->now_ms))
-			s.n_damped++;
-		else if (g->blocked_pass[m->partition] != g->pass)
-			try_move(&s, m);
+		if (admit_move(&s, m))
+			try_move(&s, m, false);
 		g->blocked_pass[m->partition] = g->pass;
 	}
 	if (s.n_damped > 0)
 		note_wait(&s, "it evens out only an imbalance that lasts, and rests between such "
 			      "series of moves; to begin now: weir balancer apply");
-	orders->ends_apply = is_applying && s.n_copying == 0 && g->left_moves == s.n_damped;
+	orders->ends_apply = is_applying && !g->model.is_partial && s.n_copying == 0 &&
+			     g->left_moves == s.n_damped;
 	return s.why;
 }

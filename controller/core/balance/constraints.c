@@ -54,8 +54,8 @@ int32_t constraint_count_sources(const struct layout_partition *p)
 	int32_t n = 0;
 	for (const struct layout_replica *r = p->replicas; r < p->replicas + p->n_replicas; r++) {
 		const struct layout_broker *b = r->at.broker;
-		n += layout_is_in_sync(r) &&
-		     (b->is_up || b->model->state == BALANCE_BROKER_LEAVING);
+		n += layout_is_in_sync(r) && (b->is_up || b->model->is_avoided ||
+					      b->model->state == BALANCE_BROKER_LEAVING);
 	}
 	return n;
 }
@@ -133,6 +133,8 @@ static bool may_receive(const struct layout_replica *r, const struct layout_brok
 		return false;
 	if (b == r->at.broker)
 		return goal > BALANCE_RACKS;
+	if (b->model->is_unsettled && layout_has_moved(r) && r->goal == BALANCE_REPLICATION)
+		return false; /* a later goal must not redirect the repair there */
 	for (const struct layout_replica *q = p->replicas; q < p->replicas + p->n_replicas; q++)
 		if (q->at.broker == b || (q->origin.broker == b && !may_return(q)))
 			return false;

@@ -126,6 +126,19 @@ static const char *find_cancel_reason(const struct supervision *s, const struct 
 	return arena_printf(a, "the copy to broker %d stalled", t->to).at;
 }
 
+/* A target that keeps crashing or reports nothing has no excuse: it would hold up a repair for
+ * ever.  In mode off no broker reports. */
+static bool expects_progress(const struct supervision *s, const struct balance_task *t,
+			     const struct image_partition *p)
+{
+	const struct balance_facts *f = s->facts;
+	const struct balance_presence *target = balance_roster_find(f->roster, t->to);
+
+	return p->leader >= 0 && !t->is_copied && !s->verdict->is_outage && target != NULL &&
+	       !target->is_shut_down &&
+	       (f->conf.mode != BALANCER_OFF || balance_has_fresh_report(f, t->to));
+}
+
 static enum task_fate supervise_replica(const struct supervision *s, struct balance_task *t,
 					const struct image_partition *p)
 {
@@ -145,8 +158,8 @@ static enum task_fate supervise_replica(const struct supervision *s, struct bala
 	if (x->find_replica(x->arg, t->to, t->topic_id, t->partition, &load))
 		note_copied(x, t, load.bytes, f->now_ms);
 	t->is_copied = image_ids_has(&p->isr, t->to);
-	if (p->leader < 0 || !s->verdict->is_fresh || t->is_copied ||
-	    !image_broker_active(f->image, t->to))
+	t->is_repair = balance_is_replica_lost(f, p, t->from);
+	if (!expects_progress(s, t, p))
 		t->progress_ms = f->now_ms;
 	if (s->verdict->is_outage || !balance_can_cancel(p) ||
 	    (reason = find_cancel_reason(s, t, p)) == NULL)
@@ -178,7 +191,7 @@ static enum task_fate supervise_disk(const struct supervision *s, struct balance
 	if (!image_ids_has(&p->replicas, t->to) || image_ids_has(&p->offline, t->to) ||
 	    !image_broker_active(f->image, t->to))
 		return TASK_ABANDONED;
-	if (!s->verdict->is_fresh) {
+	if (!balance_has_fresh_report(f, t->to)) {
 		t->progress_ms = f->now_ms;
 		return TASK_RUNS;
 	}

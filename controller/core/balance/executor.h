@@ -23,6 +23,7 @@ struct balance_task {
 	int64_t bytes, copied_bytes;
 	int64_t progress_ms; /* when copied_bytes last changed, or could not be expected to */
 	bool is_copied;      /* the reassignment only waits for another replica of the partition */
+	bool is_repair;      /* the replica on `from` is lost */
 	char reason[BALANCE_REASON_BYTES];
 };
 

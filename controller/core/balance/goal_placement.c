@@ -9,7 +9,7 @@
 /* The fields are compared in this order, and less is better. */
 struct destination {
 	int32_t rack_peers;
-	bool is_over_limit;
+	bool is_over_limit, is_unsettled;
 	double load;
 	struct layout_place place;
 };
@@ -20,7 +20,18 @@ static bool is_better(const struct destination *a, const struct destination *b)
 		return a->rack_peers < b->rack_peers;
 	if (a->is_over_limit != b->is_over_limit)
 		return b->is_over_limit;
+	if (a->is_unsettled != b->is_unsettled)
+		return b->is_unsettled;
 	return a->load < b->load;
+}
+
+/* A broker whose rack is missing may be in the rack of any other replica. */
+static int32_t estimate_rack_peers(const struct layout *l, const struct layout_replica *r,
+				   const struct layout_broker *b)
+{
+	bool is_unknown = l->rackless && b->rack == l->rackless->rack;
+	return i32_max(constraint_count_rack_peers(r, b->rack),
+		       is_unknown && r->partition->n_replicas > 1);
 }
 
 static double rate_load(const struct layout *l, const struct layout_replica *r,
@@ -46,7 +57,8 @@ static bool relocate_replica(struct layout *l, struct layout_replica *r, enum ba
 	if (!constraint_may_move(r, goal))
 		return false;
 	for (struct layout_broker *b = l->brokers; b < l->brokers + l->n_brokers; b++) {
-		struct destination d = { .rack_peers = constraint_count_rack_peers(r, b->rack) };
+		struct destination d = { .rack_peers = estimate_rack_peers(l, r, b),
+					 .is_unsettled = b->model->is_unsettled };
 		if (d.rack_peers > i32_min(max_peers, best.rack_peers) ||
 		    !constraint_find_place(l, r, b, goal, &d.place) ||
 		    (is_choosy && constraint_hinders_evenness(l, r, d.place)))
@@ -106,8 +118,12 @@ static struct layout_replica *find_crowded_replica(struct layout *l, struct layo
 	return best;
 }
 
+/* A forgotten broker.rack would look like one more rack, and attract a replica of every partition.
+ * So would the first broker that is given a rack. */
 void goal_separate_racks(struct layout *l)
 {
+	if (l->rackless)
+		return;
 	struct layout_item *items = layout_alloc(l, l->n_partitions, sizeof *items);
 	int32_t n = 0;
 	for (int32_t i = 0; i < l->n_partitions; i++)

@@ -152,6 +152,21 @@ static void index_brokers(struct layout *l)
 	}
 }
 
+static const struct layout_broker *find_rackless_broker(const struct layout *l)
+{
+	const struct layout_broker *first = NULL;
+	bool has_racks = false;
+	for (const struct layout_broker *b = l->brokers; b < l->brokers + l->n_brokers; b++) {
+		if (!b->is_up)
+			continue;
+		if (b->model->rack.n > 0)
+			has_racks = true;
+		else if (!first)
+			first = b;
+	}
+	return has_racks ? first : NULL;
+}
+
 static int compare_broker_id(const void *id, const void *broker)
 {
 	int32_t a = *(const int32_t *)id, b = ((const struct layout_broker *)broker)->model->id;
@@ -210,5 +225,6 @@ void layout_init(struct layout *l, const struct balance_model *model, struct are
 	l->limits.disk_percent = i32_max(1, i32_min(l->limits.disk_percent, 100));
 	l->limits.tolerance_percent = i32_max(1, i32_min(l->limits.tolerance_percent, 100));
 	index_brokers(l);
+	l->rackless = find_rackless_broker(l);
 	index_partitions(l);
 }

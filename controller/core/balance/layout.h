@@ -51,6 +51,7 @@ struct layout {
 	int32_t n_brokers, n_partitions, n_replicas;
 	int32_t *open_racks; /* those with a broker that is up */
 	int32_t n_open_racks;
+	const struct layout_broker *rackless; /* one without a rack, if others have one; or NULL */
 	int64_t mean_replica_bytes;
 	double mean_fill;     /* of the brokers that are up; see layout_update_mean_fill */
 	double rate_per_byte; /* of all replicas */

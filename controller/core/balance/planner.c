@@ -23,6 +23,8 @@ static void pursue_goals(struct layout *l)
 		layout_update_mean_fill(l, true);
 		pursue_goal(l, goal_restore_replication);
 		layout_update_mean_fill(l, false);
+		if (l->model->is_partial)
+			return;
 		pursue_goal(l, goal_separate_racks);
 		pursue_goal(l, goal_relieve_disks);
 		pursue_goal(l, goal_even_brokers);

@@ -3,7 +3,8 @@
  * The goals are those of enum balance_goal, and none is pursued at the cost of an earlier one.
  * Planning is pure and deterministic, and reads only the model, so it can run on any thread.
  * A cluster that has carried out a plan gets an empty one, unless a replica has to be copied twice:
- * around nearly full disks, or back to a broker where it was offline or out of sync. */
+ * around nearly full disks or an unsettled broker, or back to a broker where it was offline or
+ * out of sync. */
 #pragma once
 #include "common/base/arena.h"
 #include "common/meta/image.h"
@@ -35,6 +36,8 @@ struct balance_broker {
 	enum balance_broker_state state;
 	struct balance_disk *disks; /* a broker that is not running may have none */
 	int32_t n_disks;
+	bool is_avoided;   /* AWAY, but running: its replicas can be copied */
+	bool is_unsettled; /* it restarted a moment ago: repairs prefer other brokers */
 };
 
 #define BALANCE_DISK_UNKNOWN (-1)
@@ -70,6 +73,7 @@ struct balance_model {
 	struct balance_partition *partitions; /* those of one topic follow each other */
 	int32_t n_partitions;
 	struct balance_limits limits;
+	bool is_partial; /* load reports are missing, so replication is the only goal */
 };
 
 enum balance_move_kind {

@@ -24,7 +24,7 @@ struct balance_presence *balance_roster_find(const struct balance_roster *r, int
 			 : bsearch(&broker, r->v, (size_t)r->n, sizeof(*r->v), compare_presence);
 }
 
-/* A process that registers and dies before it serves is no change: it must not hold up repairs. */
+/* A process that registers and dies before it serves is no change: it must not hold up moves. */
 static const char *describe_change(const struct balance_presence *was,
 				   const struct balance_presence *now)
 {
@@ -69,6 +69,8 @@ bool balance_roster_update(struct balance_roster *r, const struct image *im, int
 		p->is_held = b->is_held;
 		p->is_drained = b->is_drained;
 		p->is_shut_down = !p->is_active && (p->is_shut_down || b->in_controlled_shutdown);
+		p->has_left |=
+			was != NULL && was->is_active && (!p->is_active || was->epoch != p->epoch);
 		if ((change = describe_change(was, p)) == NULL)
 			continue;
 		if (was == NULL || was->is_drained == p->is_drained)
@@ -113,6 +115,30 @@ bool balance_is_replica_lost(const struct balance_facts *f, const struct image_p
 {
 	return image_ids_has(&p->offline, broker) ||
 	       balance_judge_broker(f, broker) == BALANCE_BROKER_LOST;
+}
+
+bool balance_has_lost_replicas(const struct balance_facts *f)
+{
+	for (int32_t i = 0; i < f->image->n_topics; i++) {
+		const struct image_topic *t = image_topic_at(f->image, i);
+
+		for (int32_t k = 0; k < t->n_partitions; k++) {
+			const struct image_partition *p = image_partition(t, k);
+
+			for (int32_t r = 0; r < p->replicas.n; r++)
+				if (balance_is_replica_lost(f, p, p->replicas.v[r]))
+					return true;
+		}
+	}
+	return false;
+}
+
+bool balance_has_fresh_report(const struct balance_facts *f, int32_t broker)
+{
+	const struct balance_presence *p = balance_roster_find(f->roster, broker);
+
+	return p != NULL && p->report_age_ms >= 0 &&
+	       p->report_age_ms <= STALE_INTERVALS * f->conf.interval_ms + STALE_SLACK_MS;
 }
 
 bool balance_can_cancel(const struct image_partition *p)
@@ -160,12 +186,11 @@ static void check_reports(const struct balance_facts *f, struct balance_verdict 
 	for (const struct balance_presence *p = r->v; p < r->v + r->n; p++) {
 		if (p->is_active && p->report_age_ms < 0 && missing == NULL)
 			missing = p;
-		if (p->is_active && stale == NULL &&
-		    p->report_age_ms > STALE_INTERVALS * f->conf.interval_ms + STALE_SLACK_MS)
+		if (p->is_active && stale == NULL && !balance_has_fresh_report(f, p->id))
 			stale = p;
 	}
 	v->has_reports = missing == NULL;
-	v->is_fresh = missing == NULL && stale == NULL;
+	v->is_fresh = stale == NULL;
 	if (why->n == 0 && missing != NULL)
 		text_printf(why,
 			    "broker %d has not reported its load yet; a broker of an earlier "
@@ -230,8 +255,14 @@ struct balance_verdict balance_judge_cluster(const struct balance_facts *f)
 	text_init(&why, v.why, sizeof(v.why));
 	v.is_outage = detect_outage(f->roster, &why);
 	check_reports(f, &v, &why);
-	if (!v.is_outage && v.is_fresh && !detect_restart(f, &why))
+	if (v.is_outage)
+		return v;
+	if (v.is_fresh && !detect_restart(f, &why)) {
 		v.scope = detect_distortion(f, &why) ? BALANCE_SCOPE_URGENT : BALANCE_SCOPE_ALL;
+	} else {
+		v.scope = BALANCE_SCOPE_REPAIRS;
+		text_printf(&why, "; meanwhile only lost replicas cause moves");
+	}
 	return v;
 }
 
@@ -266,6 +297,20 @@ static bool is_topic_pinned(const struct image_topic *t)
 	return !str_null(value) && parse_bool(str_trim(value), &is_pinned) == ERR_OK && is_pinned;
 }
 
+static void shape_broker(const struct balance_facts *f, struct balance_broker *b, bool is_partial)
+{
+	const struct balance_presence *p = balance_roster_find(f->roster, b->id);
+
+	b->state = balance_judge_broker(f, b->id);
+	if (p == NULL || b->state != BALANCE_BROKER_UP)
+		return;
+	b->is_unsettled = p->has_left && f->now_ms - p->since_ms < f->conf.settle_ms;
+	b->is_avoided = f->now_ms < p->avoided_until_ms ||
+			(is_partial && !balance_has_fresh_report(f, b->id));
+	if (b->is_avoided)
+		b->state = BALANCE_BROKER_AWAY;
+}
+
 int32_t balance_shape_model(const struct balance_facts *f, struct balance_model *m)
 {
 	const struct image_topic *t = NULL;
@@ -279,12 +324,8 @@ int32_t balance_shape_model(const struct balance_facts *f, struct balance_model 
 		.min_bytes = f->conf.min_bytes / divisor,
 		.min_rate = f->conf.min_rate,
 	};
-	for (struct balance_broker *b = m->brokers; b < m->brokers + m->n_brokers; b++) {
-		b->state = balance_judge_broker(f, b->id);
-		if (b->state == BALANCE_BROKER_UP &&
-		    f->now_ms < balance_roster_find(f->roster, b->id)->avoided_until_ms)
-			b->state = BALANCE_BROKER_AWAY;
-	}
+	for (struct balance_broker *b = m->brokers; b < m->brokers + m->n_brokers; b++)
+		shape_broker(f, b, m->is_partial);
 	for (int32_t i = 0; i < m->n_partitions; i++) {
 		struct balance_partition *part = &m->partitions[i];
 		const struct image_partition *p;

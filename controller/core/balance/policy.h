@@ -17,6 +17,7 @@ struct balance_presence {
 	int64_t report_age_ms;    /* set by the caller before balance_judge_cluster; -1: none */
 	bool is_active, is_held, is_drained;
 	bool is_shut_down; /* it left by a controlled shutdown, and has not returned */
+	bool has_left;     /* it went out of service at least once */
 	bool is_empty;     /* it had no replica in the last plan's model */
 };
 struct balance_roster {
@@ -50,12 +51,15 @@ enum balance_broker_state balance_judge_broker(const struct balance_facts *, int
 /* Tells whether the replica is on a lost broker or a failed disk. */
 bool balance_is_replica_lost(const struct balance_facts *, const struct image_partition *,
 			     int32_t broker);
+bool balance_has_lost_replicas(const struct balance_facts *); /* visits every partition */
+bool balance_has_fresh_report(const struct balance_facts *, int32_t broker);
 /* Tells whether a cancel would leave every in-sync and every eligible replica in place. */
 bool balance_can_cancel(const struct image_partition *);
 
 enum balance_scope {
 	BALANCE_SCOPE_NOTHING,
-	BALANCE_SCOPE_URGENT, /* replacing lost replicas, and relieving full disks */
+	BALANCE_SCOPE_REPAIRS, /* replacing lost replicas, and making space for that */
+	BALANCE_SCOPE_URGENT,  /* also relieving full disks */
 	BALANCE_SCOPE_ALL,
 };
 struct balance_verdict {
@@ -69,7 +73,7 @@ struct balance_verdict {
 struct balance_verdict balance_judge_cluster(const struct balance_facts *);
 
 /* Sets the limits, the brokers' states and the partitions' mobility in a model of the facts' image.
- * Returns the number of operators' reassignments in progress. */
+ * The caller has set is_partial.  Returns the number of operators' reassignments in progress. */
 int32_t balance_shape_model(const struct balance_facts *, struct balance_model *);
 /* Returns the broker's index in the model; -1: it is not there. */
 int32_t balance_locate_broker(const struct balance_model *, int32_t id);

@@ -37,12 +37,20 @@ static const char *explain_missed_repair(const struct layout *l, const struct la
 		       "that has one";
 	if (p->model->mobility == BALANCE_FIXED)
 		return "is not rebuilt, because the partition is pinned or already moving; unpin "
-		       "the topic, or let the move end";
-	int32_t n_candidates = 0;
-	for (int32_t i = 0; i < l->n_brokers; i++)
+		       "the topic, or let the move end or cancel it";
+	int32_t n_candidates = 0, n_avoided = 0;
+	for (int32_t i = 0; i < l->n_brokers; i++) {
 		n_candidates += l->brokers[i].is_up;
-	for (int32_t k = 0; k < p->n_replicas; k++)
+		n_avoided += l->brokers[i].model->is_avoided;
+	}
+	for (int32_t k = 0; k < p->n_replicas; k++) {
 		n_candidates -= p->replicas[k].at.broker->is_up;
+		n_avoided -= p->replicas[k].at.broker->model->is_avoided;
+	}
+	if (n_avoided > 0)
+		return "is not rebuilt yet, because a broker that could take it reports no load, "
+		       "or "
+		       "a copy to it stalled; weir balancer status names the broker";
 	if (n_candidates > 0)
 		return "cannot be rebuilt, because no other broker has room for it; add a disk or "
 		       "a broker";
@@ -130,12 +138,30 @@ static struct balance_obstacle find_load_obstacle(struct layout *l, enum balance
 	return o;
 }
 
+static struct balance_obstacle find_obstacle(struct layout *l, enum balance_goal goal)
+{
+	struct balance_obstacle o = { .goal = goal, .count = 1 };
+	if (goal == BALANCE_RACKS && l->rackless) {
+		o.why = arena_printf(l->arena,
+				     "broker %d has no rack but others do, so no replica moves for "
+				     "the sake of racks; set broker.rack on every broker",
+				     l->rackless->model->id);
+	} else if (goal != BALANCE_REPLICATION && l->model->is_partial) {
+		o.count = goal == BALANCE_BYTES;
+		o.why = STR("the plan only restores replication, because a broker reports no load; "
+			    "weir balancer status names it");
+	} else {
+		o = goal <= BALANCE_RACKS ? find_partition_obstacle(l, goal)
+					  : find_load_obstacle(l, goal);
+	}
+	return o;
+}
+
 void summary_list_obstacles(struct layout *l, struct balance_plan *plan)
 {
 	plan->obstacles = layout_alloc(l, OBSTACLES_MAX, sizeof *plan->obstacles);
 	for (enum balance_goal goal = BALANCE_REPLICATION; goal <= BALANCE_LEADERS; goal++) {
-		struct balance_obstacle o = goal <= BALANCE_RACKS ? find_partition_obstacle(l, goal)
-								  : find_load_obstacle(l, goal);
+		struct balance_obstacle o = find_obstacle(l, goal);
 		if (o.count > 0)
 			plan->obstacles[plan->n_obstacles++] = o;
 	}

@@ -156,7 +156,8 @@ static void *copy_array(struct arena *a, const void *v, size_t bytes)
 }
 
 /* The clone shares its rows with the committed image; the job only reads it. */
-static void start_round(struct balancer *b, struct balancer_round *r, const struct balance_facts *f)
+static void start_round(struct balancer *b, struct balancer_round *r, const struct balance_facts *f,
+			bool is_partial)
 {
 	struct node *n = b->node;
 	struct arena *a = &r->arena;
@@ -169,6 +170,7 @@ static void start_round(struct balancer *b, struct balancer_round *r, const stru
 	r->n_tasks = b->executor.n_tasks;
 	r->tasks = copy_array(a, b->executor.tasks, (size_t)r->n_tasks * sizeof(*r->tasks));
 	load_store_build_model(n, a, &r->agenda.model);
+	r->agenda.model.is_partial = is_partial;
 	r->job = (struct job){ .is_patient = true, .work = plan_round, .done = finish_round };
 	b->running = r;
 	env_submit(n->env, &r->job);
@@ -202,26 +204,31 @@ static bool awaits_reports(const struct balance_facts *f, const struct plan_requ
 	return false;
 }
 
-/* The model is of the committed image, so it waits until that has the balancer's own orders. */
+/* The model is of the committed image, so it waits until that has the balancer's own orders.
+ * Only lost replicas are worth a plan without all reports. */
 static void start_next_round(struct balancer *b, const struct balance_facts *f,
 			     const struct balance_verdict *v, bool is_due)
 {
 	if (b->running != NULL)
 		return;
-	if (is_due && v->is_fresh && b->node->stable->offset >= b->ordered_end) {
-		start_round(b, create_round(b), f);
+	is_due = is_due && (v->is_fresh || balance_has_lost_replicas(f));
+	if (is_due && b->node->stable->offset >= b->ordered_end) {
+		start_round(b, create_round(b), f, !v->is_fresh);
 		return;
 	}
 	if (b->n_requests > 0 && !awaits_reports(f, &b->requests[0])) {
-		if (v->has_reports) {
-			start_round(b, b->requests[0].round, f);
+		const Weir__DescribeBalancer *q = b->requests[0].message;
+
+		if (v->has_reports ||
+		    (q->n_added + q->n_removed == 0 && balance_has_lost_replicas(f))) {
+			start_round(b, b->requests[0].round, f, !v->has_reports);
 			return;
 		}
 		balancer_send_state(b, &b->requests[0], NULL);
 		free_round(b->requests[0].round);
 		remove_first_request(b);
 	}
-	if (b->n_requests > 0 || (is_due && v->is_fresh))
+	if (b->n_requests > 0 || is_due)
 		schedule_pass(b, SOON_MS);
 }
 
@@ -294,6 +301,9 @@ static void run_pass(void *arg)
 	is_off = f.conf.mode == BALANCER_OFF;
 	arena_init(&arena, ORDERS_ARENA_MAX);
 	b->generation += balance_supervise_tasks(&b->executor, &f, &v, &orders);
+	if (b->last != NULL && b->last->agenda.model.is_partial &&
+	    (v.is_fresh || !balance_has_lost_replicas(&f)))
+		b->last->generation = -1; /* outdated: the reason for a partial plan is gone */
 	if (is_off) {
 		free_round(b->last);
 		b->last = NULL;

@@ -145,7 +145,7 @@ static const char *name_broker_state(const struct balance_broker *b,
 {
 	switch (b->state) {
 	case BALANCE_BROKER_UP: return p != NULL ? "up" : "added";
-	/* The model also calls a broker away that is avoided after a stall. */
+	/* The model also calls a broker away that is avoided. */
 	case BALANCE_BROKER_AWAY: return p != NULL && p->is_active ? "up" : "away";
 	case BALANCE_BROKER_LOST: return "lost";
 	case BALANCE_BROKER_LEAVING: return "leaving";
@@ -265,12 +265,20 @@ static void describe_progress(const struct description *d, Weir__BalancerState *
 		SET(out, left_ms, (int64_t)left_ms);
 }
 
+/* A whole plan holds while all reports are fresh, and a partial one while they are not. */
+static bool is_round_current(const struct balancer *b, const struct balancer_round *r,
+			     const struct balance_verdict *v)
+{
+	return r != NULL && r->generation == b->generation &&
+	       r->agenda.model.is_partial != v->is_fresh;
+}
+
 /* `r` has a plan for the cluster as it is, or is NULL. */
 static const char *name_activity(const struct description *d, const struct balancer_round *r,
 				 const struct balance_verdict *v, const char **waits_for)
 {
 	const struct balancer *b = d->balancer;
-	bool is_current = r != NULL && r->generation == b->generation && v->is_fresh;
+	bool is_current = is_round_current(b, r, v);
 	bool has_moves = r != NULL && r->agenda.left_moves > 0;
 
 	*waits_for = v->scope != BALANCE_SCOPE_ALL ? v->why : NULL;
@@ -287,6 +295,8 @@ static const char *name_activity(const struct description *d, const struct balan
 	if (is_current && !has_moves && b->executor.n_tasks == 0 && *waits_for == NULL &&
 	    count_unrepairable(r) == 0)
 		return "balanced";
+	if (v->scope == BALANCE_SCOPE_REPAIRS && is_current && has_moves && b->waits_for != NULL)
+		*waits_for = b->waits_for; /* the obstacle of a repair */
 	if (*waits_for == NULL)
 		*waits_for = !is_current ? "the next plan is not ready"
 			     : has_moves ? b->waits_for
@@ -341,13 +351,13 @@ void balancer_add_findings(struct node *n, struct arena *mem, Weir__NodeFindings
 	struct balance_facts f;
 	const char *size;
 
-	if (b == NULL || b->last == NULL || b->last->generation != b->generation)
+	if (b == NULL || b->last == NULL)
 		return;
 	f = balancer_gather_facts(b);
 	v = balance_judge_cluster(&f);
 	g = &b->last->agenda;
 	size = words_of_bytes(mem, g->left_bytes);
-	if (!v.is_fresh)
+	if (!is_round_current(b, b->last, &v))
 		return;
 	if (count_unrepairable(b->last) > 0)
 		findings_add(mem, all, CHECK_BALANCE, GRADE_WARNING,

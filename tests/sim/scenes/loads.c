@@ -1,11 +1,15 @@
 /* loads.c - the brokers' part of balancing: load reports, the choice of disks, and paced copies.
- * The scenes act in the balancer's place, on the controller. */
+ * Most scenes act in the balancer's place, on the controller. */
 #include "broker/shard/balance/copy_pacing.h"
+#include "broker/shard/balance/load_reporter.h"
+#include "broker/shard/trash/trash.h"
 #include "common/base/uuid_pb.h"
 #include "controller/server/balancer/load_store.h"
 #include "controller/server/node.h"
 #include "tests/sim/scenes/lib/scene_move.h"
+#include "tests/sim/scenes/lib/scene_trash.h"
 #include "tests/sim/scenes/lib/stage.h"
+#include "tests/sim/world/disk.h"
 
 #define REPORT_MS 12000 /* the default interval, and a little */
 #define BUSY_S 8        /* for which use_up_limit holds back copies */
@@ -51,20 +55,25 @@ static void choose_disk(struct stage *s, int broker, int dir)
 	run_on(s, CONTROLLER, request_disk, &(struct disk_request){ broker, dir });
 }
 
-static void switch_off(void *stage, void *unused)
+static void append_config(void *stage, void *name_and_value)
 {
 	Weir__MetadataRecord record = WEIR__METADATA_RECORD__INIT, *list = &record;
 	Weir__ConfigRecord m = WEIR__CONFIG_RECORD__INIT;
-	char resource[] = "", name[] = "balancer.mode", value[] = "off";
+	char resource[] = "";
+	const char *const *words = name_and_value;
 
-	(void)unused;
 	m.resource_type = IMAGE_BROKER;
 	m.resource = resource;
-	m.name = name;
-	m.value = value;
+	m.name = (char *)(uintptr_t)words[0];
+	m.value = (char *)(uintptr_t)words[1];
 	record.body_case = WEIR__METADATA_RECORD__BODY_CONFIG;
 	record.config = &m;
 	node_append(find_controller(stage), &list, 1, true, (struct who){ 0 });
+}
+
+static void set_cluster_config(struct stage *s, const char *name, const char *value)
+{
+	run_on(s, CONTROLLER, append_config, (const char *[]){ name, value });
 }
 
 /* W replaces Z. */
@@ -142,7 +151,7 @@ static void loads_reach_a_new_controller(struct stage *s)
 static void loads_are_reported_only_on_request_in_mode_off(struct stage *s)
 {
 	open_with_reports(s);
-	run_on(s, CONTROLLER, switch_off, NULL);
+	set_cluster_config(s, "balancer.mode", "off");
 	pass_ms(s, REPORT_MS + 1000);
 	expect(s, !has_report(s, X), "no report");
 	run_on(s, CONTROLLER, request_reports, NULL);
@@ -225,7 +234,69 @@ static void an_operators_move_is_not_paced(struct stage *s)
 	expect_isr(s, "XYW");
 }
 
+static void stop_reports(void *unused, void *reporter)
+{
+	(void)unused;
+	load_reporter_stop(reporter);
+}
+
+/* All this happens within the new controller's settling time. */
+static void a_repair_needs_no_report_of_other_brokers(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .brokers = 5, .min_isr = 2 });
+	acked(s, "M1", ALL);
+	set_cluster_config(s, "balancer.mode", "auto");
+	run_on(s, W, stop_reports, s->cluster->broker[W]->broker->broker.load_reporter);
+	kill_node(s, CONTROLLER);
+	start_node(s, CONTROLLER);
+	(void)wait_active(s, -1);
+	set_cluster_config(s, "balancer.broker.lost.ms", "1000");
+	kill_node(s, Z);
+	wait_replicas(s, "XYV");
+	expect_log(s, V, "M1");
+}
+
+static int64_t wait_for_capacity(struct stage *s, int broker)
+{
+	struct balance_model model;
+	struct arena arena;
+	int64_t bytes;
+
+	pass_ms(s, 3000);
+	arena_init(&arena, SIZE_MAX);
+	load_store_build_model(find_controller(s), &arena, &model);
+	bytes = model.brokers[broker].disks[0].capacity_bytes;
+	arena_fini(&arena);
+	return bytes;
+}
+
+static void the_trash_counts_as_free_space(struct stage *s)
+{
+	const struct broker *b;
+
+	open_stage(s, &(struct staging){ .min_isr = 2, .roll_ms = 1 });
+	b = &s->cluster->broker[X]->broker->broker;
+	disk_set_size(stage_machine(s, X)->disk, INT64_C(64) << 30);
+	set_cluster_config(s, "balancer.interval.ms", "500");
+	acked(s, "M1", ALL);
+	pass_ms(s, 5);
+	acked(s, "M2", ALL);
+	delete_below(s, 1);
+	pass_ms(s, 3000);
+	expect(s, trash_get_reclaimable_bytes(b->trash, 0) == 0, "an unmeasured trim not to count");
+	pass_ms(s, 30000);
+	expect(s, trash_get_reclaimable_bytes(b->trash, 0) > 0, "a measured trim to count");
+	purge_trash(s, X);
+	expect(s, trash_get_reclaimable_bytes(b->trash, 0) == 0, "purged entries not to count");
+	int64_t before = wait_for_capacity(s, X);
+
+	delete_topic(s);
+	expect(s, wait_for_capacity(s, X) >= before, "a deleted topic to take no capacity");
+}
+
 const struct scene load_scenes[] = {
+	{ "a_repair_needs_no_report_of_other_brokers", a_repair_needs_no_report_of_other_brokers },
+	{ "the_trash_counts_as_free_space", the_trash_counts_as_free_space },
 	{ "loads_reach_a_new_controller", loads_reach_a_new_controller },
 	{ "loads_are_reported_only_on_request_in_mode_off",
 	  loads_are_reported_only_on_request_in_mode_off },

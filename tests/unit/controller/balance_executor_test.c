@@ -22,17 +22,20 @@ struct stage {
 	struct balance_agenda agenda;
 	struct balance_orders orders;
 	struct arena arena;
-	int32_t n_disks;
+	int32_t n_disks, small_broker;
 	int64_t leader_rate, report_age_ms;
+	uint32_t silent;          /* brokers that never report: bit `id` */
 	struct replica_load load; /* of every replica */
 };
 
 static bool find_replica(void *stage, int32_t broker, struct uuid topic_id, int32_t partition,
 			 struct replica_load *out)
 {
-	(void)broker, (void)topic_id, (void)partition;
-	*out = ((struct stage *)stage)->load;
-	return true;
+	const struct stage *s = stage;
+
+	(void)topic_id, (void)partition;
+	*out = s->load;
+	return broker >= 0 && !(s->silent >> broker & 1);
 }
 
 static const struct image_partition *get_partition(struct stage *s, int32_t number)
@@ -45,7 +48,8 @@ static struct balance_verdict judge_cluster(struct stage *s)
 	s->facts.image = s->world.ctl.image;
 	(void)balance_roster_update(&s->roster, s->facts.image, s->facts.now_ms);
 	for (int32_t i = 0; i < s->roster.n; i++)
-		s->roster.v[i].report_age_ms = s->report_age_ms;
+		s->roster.v[i].report_age_ms =
+			s->silent >> s->roster.v[i].id & 1 ? -1 : s->report_age_ms;
 	return balance_judge_cluster(&s->facts);
 }
 
@@ -116,6 +120,8 @@ static void build_model(struct stage *s)
 		b->disks[0] = (struct balance_disk){ STR("/a"), 1000 * GB, false };
 		b->disks[1] = (struct balance_disk){ STR("/b"), 1000 * GB, false };
 		b->n_disks = s->n_disks;
+		if (b->id == s->small_broker)
+			b->disks[0].capacity_bytes = 15 * GB;
 	}
 	for (struct balance_partition *p = m->partitions; p < m->partitions + m->n_partitions;
 	     p++) {
@@ -124,6 +130,7 @@ static void build_model(struct stage *s)
 		for (int32_t i = 0; i < p->n_replicas; i++)
 			p->replicas[i].disk = 0;
 	}
+	m->is_partial = !judge_cluster(s).is_fresh;
 	s->roster.n_operator_moves = balance_shape_model(&s->facts, m);
 }
 
@@ -231,28 +238,28 @@ static bool waits_with(struct stage *s, enum balance_scope scope, const char *wo
 	return v.scope == scope && strstr(v.why, words) != NULL;
 }
 
-TEST(nothing_begins_after_a_takeover_without_reports_or_during_a_restart)
+TEST(only_repairs_begin_after_a_takeover_without_reports_or_during_a_restart)
 {
 	struct stage s;
 
 	open_stage(&s, 4, 8, "123");
 	s.facts.now_ms = MINUTE_MS;
-	EXPECT(waits_with(&s, BALANCE_SCOPE_NOTHING, "this controller became active"));
+	EXPECT(waits_with(&s, BALANCE_SCOPE_REPAIRS, "this controller became active"));
 	s.facts.now_ms += MINUTE_MS;
 	s.report_age_ms = -1;
-	EXPECT(waits_with(&s, BALANCE_SCOPE_NOTHING, "broker 1 has not reported"));
+	EXPECT(waits_with(&s, BALANCE_SCOPE_REPAIRS, "broker 1 has not reported"));
 	s.report_age_ms = MINUTE_MS;
-	EXPECT(waits_with(&s, BALANCE_SCOPE_NOTHING, "is 60 s old"));
+	EXPECT(waits_with(&s, BALANCE_SCOPE_REPAIRS, "is 60 s old"));
 	s.report_age_ms = 0;
 	EXPECT(waits_with(&s, BALANCE_SCOPE_ALL, ""));
 	change_broker(&s, CTL_BEGIN_SHUTDOWN, 2);
 	change_broker(&s, CTL_FENCE, 2);
 	run_round(&s, 5 * MINUTE_MS);
 	ctlworld_register(&s.world, 2, NULL, true, false);
-	EXPECT(waits_with(&s, BALANCE_SCOPE_NOTHING, "broker 2 was shut down"));
+	EXPECT(waits_with(&s, BALANCE_SCOPE_REPAIRS, "broker 2 was shut down"));
 	change_broker(&s, CTL_UNFENCE, 2);
 	run_rounds(&s, 5);
-	EXPECT(waits_with(&s, BALANCE_SCOPE_NOTHING, "broker 2 came into service"));
+	EXPECT(waits_with(&s, BALANCE_SCOPE_REPAIRS, "broker 2 came into service"));
 	EXPECT_EQ(s.executor.n_tasks, 0);
 	close_stage(&s);
 }
@@ -395,6 +402,147 @@ TEST(a_move_whose_target_stalls_or_dies_goes_to_another_broker)
 		EXPECT(has_replicas(&s, 0, target == 4 ? "1253" : "1243"));
 		close_stage(&s);
 	}
+}
+
+static void restart_broker(struct stage *s, int32_t broker)
+{
+	change_broker(s, CTL_FENCE, broker);
+	run_round(s, 1000);
+	change_broker(s, CTL_UNFENCE, broker);
+}
+
+TEST(a_restarted_broker_holds_up_no_repair_and_is_the_last_choice_for_one)
+{
+	for (int32_t n_brokers = 4; n_brokers <= 5; n_brokers++) {
+		struct stage s;
+
+		open_stage(&s, n_brokers, 3, "123");
+		restart_broker(&s, 4);
+		unregister_broker(&s, 3);
+		run_rounds(&s, 4);
+		for (int32_t i = 0; i < 3; i++)
+			EXPECT(has_replicas(&s, i, n_brokers == 4 ? "1243" : "1253"));
+		close_stage(&s);
+	}
+}
+
+TEST(a_rolling_restart_holds_up_no_repair)
+{
+	struct stage s;
+
+	open_stage(&s, 5, 1, "123");
+	change_broker(&s, CTL_BEGIN_SHUTDOWN, 2);
+	change_broker(&s, CTL_FENCE, 2);
+	unregister_broker(&s, 3);
+	run_round(&s, 5 * MINUTE_MS);
+	EXPECT(waits_with(&s, BALANCE_SCOPE_REPAIRS, "broker 2 was shut down"));
+	EXPECT(has_replicas(&s, 0, "1243"));
+	close_stage(&s);
+}
+
+TEST(a_repair_needs_only_the_reports_of_its_target_and_of_one_source)
+{
+	struct stage s;
+
+	open_stage(&s, 5, 1, "123");
+	unregister_broker(&s, 3);
+	s.silent = 1 << 1 | 1 << 2;
+	run_rounds(&s, 1);
+	EXPECT_EQ(s.executor.n_tasks, 0);
+	s.silent = 1 << 4 | 1 << 5;
+	run_rounds(&s, 1);
+	EXPECT(s.executor.n_tasks == 0 &&
+	       strstr(s.agenda.plan.obstacles[0].why.at, "is not rebuilt yet"));
+	s.silent = 1 << 1 | 1 << 4;
+	run_rounds(&s, 1);
+	EXPECT(has_replicas(&s, 0, "1253"));
+	close_stage(&s);
+}
+
+TEST(a_partial_plan_evens_out_nothing_and_ends_no_apply)
+{
+	Weir__AlterBalancer apply = WEIR__ALTER_BALANCER__INIT;
+	struct stage s;
+
+	open_stage(&s, 3, 6, "1");
+	apply.action = WEIR__ALTER_BALANCER__ACTION__APPLY;
+	ctlworld_do(&s.world,
+		    &(struct ctl_cmd){ .kind = CTL_ALTER_BALANCER, .alter_balancer = &apply });
+	s.silent = 1 << 3;
+	run_rounds(&s, 3);
+	EXPECT(s.agenda.plan.n_moves == 0 && s.world.ctl.image->is_balancer_applying);
+	close_stage(&s);
+}
+
+TEST(a_broker_that_is_avoided_after_a_stall_is_still_a_source)
+{
+	struct stage s;
+
+	open_stage(&s, 3, 1, "12");
+	balance_roster_find(&s.roster, 1)->avoided_until_ms = INT64_MAX;
+	unregister_broker(&s, 2);
+	run_rounds(&s, 1);
+	EXPECT(has_replicas(&s, 0, "132"));
+	close_stage(&s);
+}
+
+TEST(a_repair_leaves_a_target_that_keeps_crashing_or_is_silent)
+{
+	for (int crashes = 0; crashes < 2; crashes++) {
+		struct stage s;
+
+		open_stage(&s, 5, 1, "123");
+		unregister_broker(&s, 3);
+		run_rounds(&s, 1);
+		EXPECT(has_replicas(&s, 0, "1243"));
+		s.silent = crashes ? 0 : 1 << 4;
+		for (int minute = 0; minute < 11; minute++) {
+			if (crashes)
+				restart_broker(&s, 4);
+			run_round(&s, MINUTE_MS);
+		}
+		EXPECT(has_replicas(&s, 0, "1253"));
+		close_stage(&s);
+	}
+}
+
+TEST(a_repair_waits_only_for_the_slots_of_other_repairs)
+{
+	struct stage s;
+	int32_t lost, n_repairs = 0;
+
+	open_stage(&s, 4, 12, "123");
+	s.facts.conf.moves_max = 1;
+	run_rounds(&s, 3);
+	EXPECT_EQ(s.executor.n_tasks, 1);
+	lost = s.executor.tasks[0].from == 3 ? 2 : 3;
+	unregister_broker(&s, lost);
+	run_round(&s, 2 * MINUTE_MS);
+	run_rounds(&s, 3);
+	for (int32_t k = 0; k < s.executor.n_tasks; k++)
+		n_repairs += s.executor.tasks[k].from == lost && s.executor.tasks[k].to == 4;
+	EXPECT_EQ(n_repairs, 1);
+	close_stage(&s);
+}
+
+/* Only broker 3 can take partition 0, and it has space for one replica. */
+TEST(a_move_that_makes_space_for_a_repair_does_not_wait_for_settling)
+{
+	struct stage s;
+
+	open_stage(&s, 3, 2, "12");
+	reassign(&s, 1, "3");
+	join_isr(&s, 1, 3);
+	s.facts.wall_ms += s.facts.conf.hold_ms;
+	s.small_broker = 3;
+	s.load.bytes = 10 * GB;
+	unregister_broker(&s, 2);
+	run_rounds(&s, 2);
+	EXPECT(has_replicas(&s, 0, "12") && has_replicas(&s, 1, "13"));
+	finish_copies(&s);
+	run_rounds(&s, 1);
+	EXPECT(has_replicas(&s, 0, "132"));
+	close_stage(&s);
 }
 
 TEST(a_replica_on_a_failed_disk_is_rebuilt_on_another_broker)

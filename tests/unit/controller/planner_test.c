@@ -118,6 +118,29 @@ TEST(racks_are_separated_even_if_the_bytes_stay_uneven)
 	finish_at_rest(&k);
 }
 
+TEST(a_broker_without_a_rack_gets_only_its_share)
+{
+	struct plankit k;
+	start_cluster(&k, "aabb-", 1000);
+	add_partitions(&k, 10, "012", 10, 0);
+	add_partitions(&k, 10, "231", 10, 0);
+	plankit_plan_and_apply(&k);
+	EXPECT_EQ(k.plan.after[4].n_replicas, 12);
+	EXPECT_EQ(plankit_count_obstacles(&k, BALANCE_RACKS), 1);
+	finish_at_rest(&k);
+}
+
+TEST(a_repair_prefers_a_free_rack_to_a_missing_one)
+{
+	struct plankit k;
+	start_cluster(&k, "ab-b", 1000);
+	k.model.brokers[1].state = BALANCE_BROKER_LOST;
+	const struct balance_partition *p = plankit_add_partition(&k, "01", 10, 0);
+	plankit_plan_and_apply(&k);
+	EXPECT_EQ(p->replicas[1].broker, 3);
+	finish_at_rest(&k);
+}
+
 TEST(the_forecast_moves_a_growing_partition_off_a_small_disk)
 {
 	struct plankit k;
