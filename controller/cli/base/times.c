@@ -5,6 +5,21 @@
 
 #include <time.h>
 
+#define DIGITS "0123456789"
+
+/* Multiplies the digits after a decimal point by the unit.  False: no whole milliseconds. */
+static bool scale_decimals(struct str digits, int64_t unit_ms, int64_t *out_ms)
+{
+	*out_ms = 0;
+	for (size_t i = digits.n; i > 0; i--) {
+		*out_ms += (digits.at[i - 1] - '0') * unit_ms;
+		if (*out_ms % 10 != 0)
+			return false;
+		*out_ms /= 10;
+	}
+	return true;
+}
+
 /* `bare_unit` is the unit of a number without one. */
 static bool read_amount(const char *text, const char *bare_unit, int64_t *out_ms)
 {
@@ -13,14 +28,21 @@ static bool read_amount(const char *text, const char *bare_unit, int64_t *out_ms
 		int64_t ms;
 	} units[] = { { "ms", 1 },      { "s", 1000 },     { "m", 60000 },    { "min", 60000 },
 		      { "h", 3600000 }, { "d", 86400000 }, { "w", 604800000 } };
-	size_t digits = strspn(text, "0123456789");
-	int64_t n;
+	struct str whole = { text, strspn(text, DIGITS) }, decimals = { 0 };
+	const char *unit = text + whole.n;
+	int64_t n, part_ms;
 
+	if (*unit == '.') {
+		decimals = (struct str){ unit + 1, strspn(unit + 1, DIGITS) };
+		if (decimals.n == 0)
+			return false;
+		unit += 1 + decimals.n;
+	}
 	for (size_t i = 0; i < ARRAY_LEN(units); i++) {
-		if (strcmp(text[digits] ? text + digits : bare_unit, units[i].name) != 0 ||
-		    parse_i64((struct str){ text, digits }, &n))
+		if (strcmp(*unit ? unit : bare_unit, units[i].name) != 0 || parse_i64(whole, &n) ||
+		    !scale_decimals(decimals, units[i].ms, &part_ms))
 			continue;
-		*out_ms = i64_min(n, INT64_MAX / units[i].ms) * units[i].ms;
+		*out_ms = i64_min(n, (INT64_MAX - part_ms) / units[i].ms) * units[i].ms + part_ms;
 		return true;
 	}
 	return false;
@@ -65,7 +87,7 @@ static bool read_zone(const char *text, int64_t *ms)
 
 	if (*text != '+' && *text != '-')
 		return !*text || strcmp(text, "Z") == 0;
-	for (size_t i = 0; i < ARRAY_LEN(forms) && strspn(text + 1, "0123456789") % 2 == 0; i++) {
+	for (size_t i = 0; i < ARRAY_LEN(forms) && strspn(text + 1, DIGITS) % 2 == 0; i++) {
 		struct tm tm = { 0 };
 		const char *end = strptime(text + 1, forms[i], &tm);
 
@@ -84,7 +106,7 @@ static bool read_fraction(const char *text, int64_t *ms)
 
 	*ms = 0;
 	if (*text == '.') {
-		if (!text[1] || !strchr("0123456789", text[1]))
+		if (!text[1] || !strchr(DIGITS, text[1]))
 			return false;
 		for (text++; *text >= '0' && *text <= '9'; text++, unit /= 10)
 			*ms += (*text - '0') * unit;

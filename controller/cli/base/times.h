@@ -10,7 +10,8 @@ must_check bool time_read(const char *text, int64_t *out_ms);
 bool time_looks_like_seconds(int64_t n);
 /* Parses milliseconds since 1970.  Refuses a number that looks like seconds, unless zero-padded. */
 must_check bool time_read_ms(const char *text, int64_t *out_ms);
-/* A duration with its unit: "500ms", "2s", "3m" or "3min", "1h", "7d", "2w".  Saturates. */
+/* A duration with its unit: "500ms", "2s", "3m" or "3min", "1.5h", "7d", "2w".  It must be a whole
+ * number of milliseconds.  Saturates. */
 must_check bool time_read_amount(const char *text, int64_t *out_ms);
 must_check bool time_read_amount_or_seconds(const char *text, int64_t *out_ms); /* also "30" */
 /* A flag: "2s", "500ms", "3m", "1h", "7d"; a bare number is seconds.  False: a sentence was
