@@ -239,7 +239,8 @@ def a_run_copies_only_what_is_new_and_follows_trims_and_recreation():
         expect("recreated" in third["recreated"]["note"] and "deleted" not in third, f"{third}")
         expect_eq(list(backup(c, "create", d, "t")), ["t"], "topics of a run that names one")
         for topic in "t", "emptied", "recreated", "never-written":
-            backup(c, "restore", d, topic, "--as", f"{topic}-copy")
+            [summary] = backup(c, "restore", d, topic, "--as", f"{topic}-copy").values()
+            expect_eq(summary["records"], {"t": 56, "recreated": 150}.get(topic, 0), f"records in the summary of {topic}")
             expect_eq(read(c, f"{topic}-copy"), read(c, topic), topic)
             expect_eq(leader_range(c, f"{topic}-copy"), leader_range(c, topic), f"the range of {topic}")
         expect_eq(values(c, "t-copy", 1), [b"second partition"], "the added partition")

@@ -28,6 +28,32 @@ static void count_batch(struct planning *p, const struct batch *b)
 	p->plan->records_end = batch_last_offset(b) + 1;
 }
 
+/* The first batch is restored whole, but its records before the log start stay deleted.  Offsets
+ * alone do not give their number, because compaction leaves gaps. */
+static int32_t count_trimmed_records(const struct planning *p, const struct batch *b)
+{
+	struct str body = { (const char *)b->at + BATCH_HEADER_BYTES,
+			    (size_t)b->size - BATCH_HEADER_BYTES };
+	struct codec_state *codecs;
+	struct record_walk walk;
+	struct codec_buf plain;
+	struct record r;
+	int32_t n = 0;
+
+	if (b->base_offset >= p->start || b->n_records == 0 || b->attributes & BATCH_CONTROL)
+		return 0;
+	codecs = codec_state_new();
+	backup_buffer_init(&plain);
+	if (codec_decompress(codecs, b->attributes & BATCH_CODEC_MASK, body, &plain) == ERR_OK) {
+		record_walk_init(&walk, b, plain.at, plain.n);
+		while (record_walk_next(&walk, &r) && r.offset < p->start)
+			n++;
+	}
+	codec_buf_fini(&plain);
+	codec_state_free(codecs);
+	return n;
+}
+
 static uint8_t *extend_tail(struct planning *p, size_t n)
 {
 	bool has_room = codec_buf_room(&p->tail, n);
@@ -87,6 +113,7 @@ static void split_batch(struct planning *p, const struct batch *b)
 			codec_compress(codecs, codec, CODEC_LEVEL_DEFAULT, body, &packed) != ERR_OK;
 		add_to_tail(p, &early, (struct str){ (const char *)packed.at, packed.n });
 		count_batch(p, &early);
+		p->plan->records -= count_trimmed_records(p, b);
 	}
 	codec_buf_fini(&plain);
 	codec_buf_fini(&packed);
@@ -101,6 +128,7 @@ static void plan_batch(void *arg, const struct batch *b)
 		return;
 	if (batch_newest_ms(b) <= p->until_ms) {
 		count_batch(p, b);
+		p->plan->records -= count_trimmed_records(p, b);
 		p->plan->files_end = p->plan->records_end;
 		return;
 	}
