@@ -24,6 +24,10 @@
 #define CHECK_TIMEOUT_MS 500
 #define FLUSH_EVERY_MESSAGES 16384 /* for records that print few bytes or none */
 #define PARTITION_FLAG_MAX 1024
+#define QUEUE_BACKOFF_VERSION 0x02020000 /* of librdkafka: it has fetch.queue.backoff.ms */
+#define FULL_QUEUE_MESSAGES 50000        /* half of queued.min.messages */
+#define FULL_QUEUE_BYTES (16 << 20)      /* half of queued.max.messages.kbytes */
+#define WAKE_MS 5
 
 struct consume_printer {
 	struct consume state;
@@ -32,7 +36,8 @@ struct consume_printer {
 	int n_chosen; /* 0: all partitions */
 	const char *isolation;
 	int64_t commit_at_ms, check_at_ms;
-	bool has_warned; /* of the current outage */
+	size_t burst_messages, burst_bytes; /* since the queue was last empty */
+	bool has_warned;                    /* of the current outage */
 };
 
 /* ---- flags ----------------------------------------------------------------------------------- */
@@ -371,6 +376,34 @@ static rd_kafka_message_t *poll_message(struct consume_printer *r, int wait_ms)
 			: rd_kafka_consumer_poll(r->state.client, wait_ms);
 }
 
+/* Before librdkafka 2.2, a broker's thread that finds the queue full sleeps for up to a second,
+ * however soon the queue is drained.  Any request wakes it; the response is not needed. */
+static void wake_fetchers(const struct consume *c)
+{
+	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(0);
+
+	for (const struct consume_topic *t = c->topics; t < c->topics + c->n_topics; t++)
+		for (int32_t id = 0; id < t->cap; id++)
+			if (t->partitions[id] && t->partitions[id]->is_reading)
+				rd_kafka_topic_partition_list_add(list, t->about.name, id)->offset =
+					RD_KAFKA_OFFSET_END;
+	(void)rd_kafka_offsets_for_times(c->client, list, WAKE_MS);
+	rd_kafka_topic_partition_list_destroy(list);
+}
+
+static rd_kafka_message_t *take_queued_message(struct consume_printer *r)
+{
+	rd_kafka_message_t *m = poll_message(r, 0);
+
+	if (!m &&
+	    (r->burst_messages >= FULL_QUEUE_MESSAGES || r->burst_bytes >= FULL_QUEUE_BYTES) &&
+	    rd_kafka_version() < QUEUE_BACKOFF_VERSION)
+		wake_fetchers(&r->state);
+	r->burst_messages = m ? r->burst_messages + 1 : 0;
+	r->burst_bytes = m ? r->burst_bytes + m->len : 0;
+	return m;
+}
+
 /* Only this wait counts towards --timeout, so a slow reader of the output causes no error. */
 static rd_kafka_message_t *wait_for_message(struct consume_printer *r)
 {
@@ -431,7 +464,7 @@ static void print_records(struct consume_printer *r)
 	if (!c->sink)
 		record_printer_begin(&c->printer);
 	for (uint64_t n = 1; !is_finished(r); n++) {
-		rd_kafka_message_t *m = poll_message(r, 0);
+		rd_kafka_message_t *m = take_queued_message(r);
 
 		if (!m || c->sink || record_output_is_full(&c->printer.output) ||
 		    n % FLUSH_EVERY_MESSAGES == 0)
