@@ -2,7 +2,6 @@
  * the fields that matter here the same names. */
 #include "controller/cli/client/dispatch.h"
 
-#include "cluster/rpc.pb-c.h"
 #include "common/wire/kerr.h"
 #include "kafka/describe_producers.h"
 
@@ -145,45 +144,6 @@ struct cluster_parts dispatch_to_coordinators(struct cli *cli, struct kafka_call
 		all.n_failed += p->err != ERR_OK;
 	}
 	return all;
-}
-
-static bool may_lack_successor(const struct cli *cli, const struct image *image,
-			       enum coordinator_kind kind, int32_t broker)
-{
-	const struct image_topic *t =
-		image_topic_named(image, kind == COORDINATOR_OF_GROUP ? STR("__consumer_offsets")
-								      : STR("__transaction_state"));
-
-	if (!t)
-		return cli->unseen & WEIR__HIDDEN_PART__HIDDEN_TOPICS;
-	for (int32_t i = 0; i < t->n_partitions; i++)
-		if (image_partition(t, i)->leader < 0 &&
-		    image_ids_has(&image_partition(t, i)->replicas, broker))
-			return true;
-	return false;
-}
-
-const char *dispatch_explain_missing(struct cli *cli, const struct image *image,
-				     enum coordinator_kind kind, const struct cluster_parts *parts,
-				     bool counts_fenced)
-{
-	const char *ids = "";
-	int n = 0;
-
-	for (int32_t i = 0; i < image->n_brokers; i++) {
-		const struct image_broker *b = image->brokers[i];
-		bool is_missing = b->is_fenced &&
-				  (counts_fenced || may_lack_successor(cli, image, kind, b->id));
-
-		for (int k = 0; k < parts->n; k++)
-			is_missing |= parts->v[k].broker == b->id && parts->v[k].err;
-		if (is_missing)
-			ids = arena_printf(&cli->mem, "%s%s%d", ids, n++ ? "," : "", b->id).at;
-	}
-	if (n == 0)
-		return NULL;
-	return n == 1 ? arena_printf(&cli->mem, "broker %s does not respond", ids).at
-		      : arena_printf(&cli->mem, "brokers %s do not respond", ids).at;
 }
 
 /* ---- partitions ------------------------------------------------------------------------------ */

@@ -23,10 +23,6 @@ must_check enum err dispatch_to_coordinator(struct cli *, struct coordinator *c,
 /* Sends a listing request to the brokers in service, and waits briefly for loading coordinators.
  * A response with an error code fails its part with ERR_INVALID. */
 struct cluster_parts dispatch_to_coordinators(struct cli *, struct kafka_call, int64_t timeout_ms);
-/* Returns "broker 2 does not respond", or NULL if the listing is complete.  A fenced broker counts
- * with `counts_fenced`, or if a coordinator on it may have no successor. */
-const char *dispatch_explain_missing(struct cli *, const struct image *, enum coordinator_kind,
-				     const struct cluster_parts *, bool counts_fenced);
 
 enum { DISPATCH_LEADER = -1, DISPATCH_SKIP = -2 };
 struct partition_task {

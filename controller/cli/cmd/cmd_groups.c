@@ -36,7 +36,7 @@ static int cmd_groups_list(struct cli *cli)
 		out_i64(&o, l.v[i].coordinator);
 	}
 	out_end(&o);
-	code = group_check_listing(cli, l.silent, CLI_PARTLY);
+	code = group_check_listing(cli, l.missing, CLI_PARTLY);
 	view_fini(&v);
 	return code;
 }

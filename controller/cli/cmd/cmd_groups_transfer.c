@@ -115,9 +115,9 @@ int cmd_groups_export(struct cli *cli)
 		return code;
 	if (cli->n_args == 0)
 		group_list(cli, &v, &all);
-	if (all.silent)
+	if (all.missing)
 		code = cli_fail(cli, CLI_UNREACHABLE, "%s: groups could be missing from the file",
-				all.silent);
+				all.missing);
 	for (int i = 0; !code && i < cli->n_args; i++) {
 		code = group_load_offsets(cli, &v, cli->args[i], false, &named[i]);
 		has_types |= named[i].is_share;

@@ -2,6 +2,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/listing_check.h"
 #include "controller/cli/model/producers.h"
 #include "controller/cli/client/visibility.h"
 #include "controller/cli/model/txns.h"
@@ -21,7 +22,7 @@ static int cmd_txn_list(struct cli *cli)
 		{ "COORDINATOR", "coordinator", OUT_RIGHT },
 	};
 	struct txn_listing l;
-	const char *silent;
+	struct listing_check check;
 	struct view v;
 	struct out o;
 	int code;
@@ -31,7 +32,10 @@ static int cmd_txn_list(struct cli *cli)
 	if (v.controller->transactions_hidden_from)
 		visibility_note_partial(cli, v.controller->transactions_hidden_from);
 	out_begin(&o, cli, "TransactionList", columns, ARRAY_LEN(columns));
-	l = txns_describe_all(cli, -1, CLUSTER_REQUEST_MS);
+	check = listing_check_begin(cli, v.image, COORDINATOR_OF_TRANSACTION);
+	do
+		l = txns_describe_all(cli, -1, CLUSTER_REQUEST_MS);
+	while (listing_check_needs_retry(&check, &l.parts));
 	for (int i = 0; i < l.n; i++) {
 		const txn_said *t = l.v[i].said;
 
@@ -46,11 +50,10 @@ static int cmd_txn_list(struct cli *cli)
 		out_i64(&o, l.v[i].coordinator);
 	}
 	out_end(&o);
-	silent = dispatch_explain_missing(cli, v.image, COORDINATOR_OF_TRANSACTION, &l.parts, true);
-	if (silent)
+	if (check.missing)
 		code = cli_fail(cli, CLI_PARTLY,
 				"%s: transactions that are coordinated there may be missing",
-				silent);
+				check.missing);
 	view_fini(&v);
 	return code;
 }

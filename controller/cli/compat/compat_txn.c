@@ -8,6 +8,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/producers.h"
 #include "controller/cli/base/times.h"
+#include "controller/cli/client/listing_check.h"
 #include "controller/cli/model/txns.h"
 #include "kafka/write_txn_markers.h"
 
@@ -107,9 +108,11 @@ static int find_producers(struct cli *cli, const struct view *v, struct known_pr
 static int list_ids(struct cli *cli, const struct view *v,
 		    const struct list_transactions_request *in, struct cluster_parts *all)
 {
-	const char *missing;
+	struct listing_check check = listing_check_begin(cli, v->image, COORDINATOR_OF_TRANSACTION);
 
-	*all = txns_list_ids(cli, in, CLUSTER_REQUEST_MS);
+	do
+		*all = txns_list_ids(cli, in, CLUSTER_REQUEST_MS);
+	while (listing_check_needs_retry(&check, all));
 	for (int i = 0; i < all->n; i++) {
 		const struct list_transactions_response *out = all->v[i].call.out;
 
@@ -118,8 +121,7 @@ static int list_ids(struct cli *cli, const struct view *v,
 					     "broker %d does not list its transactions",
 					     all->v[i].broker);
 	}
-	missing = dispatch_explain_missing(cli, v->image, COORDINATOR_OF_TRANSACTION, all, false);
-	return missing ? compat_refuse(cli, "%s", missing) : CLI_OK;
+	return check.missing ? compat_refuse(cli, "%s", check.missing) : CLI_OK;
 }
 
 static int list(struct cli *cli, const struct view *v)

@@ -5,6 +5,7 @@
 #include "common/meta/config/group_conf.h"
 #include "common/meta/topic_names.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/listing_check.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,8 +27,8 @@ static void load_groups(struct cli *cli, const struct view *v, struct topic_user
 		if (group_look(cli, v, cli_z(cli, all.v[i].said.group_id), true,
 			       &u->groups[u->n_groups]) == CLI_OK)
 			u->n_groups++;
-	if (all.silent)
-		fprintf(stderr, "warning: %s: there may be more readers\n", all.silent);
+	if (all.missing)
+		fprintf(stderr, "warning: %s: there may be more readers\n", all.missing);
 	else if (u->n_groups < all.n)
 		fprintf(stderr,
 			"warning: not all groups could be read: there may be more readers\n");
@@ -35,13 +36,17 @@ static void load_groups(struct cli *cli, const struct view *v, struct topic_user
 
 void topic_users_load(struct cli *cli, const struct view *v, struct topic_users *u)
 {
+	struct listing_check check;
+
 	*u = (struct topic_users){ .image = v->image };
 	offsets_load(cli, v, cli->args, cli->n_args, &u->offsets);
 	load_groups(cli, v, u);
-	u->txns = txns_describe_all(cli, 0, GROUP_ASK_MS);
-	if (u->txns.parts.n_failed > 0)
-		fprintf(stderr, "warning: %s did not list transactions: more may be open\n",
-			cluster_name_failed(cli, &u->txns.parts));
+	check = listing_check_begin(cli, v->image, COORDINATOR_OF_TRANSACTION);
+	do
+		u->txns = txns_describe_all(cli, 0, GROUP_ASK_MS);
+	while (listing_check_needs_retry(&check, &u->txns.parts));
+	if (check.missing)
+		fprintf(stderr, "warning: %s: more transactions may be open\n", check.missing);
 }
 
 /* Offsets from `from` to the high watermark; -1: unknown. */

@@ -4,6 +4,7 @@
 
 #include "common/wire/kerr.h"
 #include "controller/cli/client/dispatch.h"
+#include "controller/cli/client/listing_check.h"
 #include "controller/cli/client/permission_note.h"
 #include "controller/cli/model/groups/group_lag.h"
 #include "controller/cli/model/groups/groups_share.h"
@@ -27,8 +28,13 @@ void group_list(struct cli *cli, const struct view *v, struct group_listing *l)
 {
 	static const struct list_groups_request in = { 0 };
 	struct kafka_call call = requests_make_call(API_LIST_GROUPS, LIST_VERSION, &in, NULL);
+	struct listing_check check = listing_check_begin(cli, v->image, COORDINATOR_OF_GROUP);
 
-	*l = (struct group_listing){ .parts = dispatch_to_coordinators(cli, call, GROUP_ASK_MS) };
+	*l = (struct group_listing){ 0 };
+	do
+		l->parts = dispatch_to_coordinators(cli, call, GROUP_ASK_MS);
+	while (listing_check_needs_retry(&check, &l->parts));
+	l->missing = check.missing;
 	for (int i = 0; i < l->parts.n; i++) {
 		const struct cluster_part *part = &l->parts.v[i];
 		const struct list_groups_response *out = part->call.out;
@@ -40,9 +46,6 @@ void group_list(struct cli *cli, const struct view *v, struct group_listing *l)
 	}
 	if (l->n > 0)
 		qsort(l->v, (size_t)l->n, sizeof(*l->v), by_id);
-	l->silent = dispatch_explain_missing(cli, v->image, COORDINATOR_OF_GROUP, &l->parts, true);
-	l->missing =
-		dispatch_explain_missing(cli, v->image, COORDINATOR_OF_GROUP, &l->parts, false);
 }
 
 int group_check_listing(struct cli *cli, const char *problem, enum cli_exit code)

@@ -15,12 +15,10 @@ struct group_listing {
 	struct group_listed *v;
 	int n;
 	struct cluster_parts parts;
-	/* "broker 2 does not respond", or NULL.  `silent` counts every fenced broker, `missing`
-	 * only those whose groups may have no other coordinator. */
-	const char *silent, *missing;
+	const char *missing; /* "broker 2 does not respond", or NULL if the list is complete */
 };
 void group_list(struct cli *, const struct view *, struct group_listing *);
-/* With one of those texts, prints that the list is incomplete and returns `code`; else CLI_OK. */
+/* With such a text, prints that the list is incomplete and returns `code`; else CLI_OK. */
 must_check int group_check_listing(struct cli *, const char *problem, enum cli_exit code);
 
 /* One partition of a group: committed, assigned, or both. */

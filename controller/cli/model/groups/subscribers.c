@@ -72,10 +72,10 @@ const char *subscribers_list(struct cli *cli, const struct view *v, struct str t
 	struct group_listing all;
 
 	group_list(cli, v, &all);
-	if (all.silent)
+	if (all.missing)
 		fprintf(stderr,
 			"warning: %s: not all groups could be checked for running consumers\n",
-			all.silent);
+			all.missing);
 	for (int i = 0, n = 0; i < all.n && n < NAMES_MAX; i++)
 		if (may_read(cli, v, &all.v[i].said, topic)) {
 			const char *name = text_of_user_str(cli, all.v[i].said.group_id);
