@@ -9,6 +9,7 @@
 #include "controller/cli/base/times.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/silent_brokers.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,6 +59,7 @@ int watch_run(struct cli *cli)
 		before = now;
 		link_close(cli->link);
 		cli->link = NULL;
+		silent_brokers_forget(cli);
 		arena_reset(&cli->mem);
 		cli_sleep_ms(every_ms);
 	}

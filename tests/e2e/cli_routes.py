@@ -1,14 +1,17 @@
 #!/usr/bin/python3
-"""cli_routes.py - the addresses at which `weir` reaches brokers that have two listeners."""
+"""cli_routes.py - how `weir` reaches brokers that have two listeners, and copes with brokers that are down."""
 import contextlib
 import os
 import re
 import subprocess
 import sys
+import tempfile
+from concurrent import futures
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from lib.cluster import WEIR, Cluster, expect_eq, main, test, wait_for
+from lib.clients import producer
+from lib.cluster import NEVER_FENCED, WEIR, Cluster, expect, expect_eq, main, test, wait_for
 
 REQUEST = ("brokers", "logdirs", "--explain")
 
@@ -75,6 +78,46 @@ def a_lag_without_some_partitions_is_no_success():
         c.kill(3 - c.json("groups", "list")["items"][0]["coordinator"])
         wait_for(lambda: "lower bound" in c.weir("groups", "lag", "g", check=False).stderr, 60, "the error")
         expect_eq(c.weir("groups", "lag", "g", check=False).returncode, 4, "the exit code")
+        wait_for(lambda: c.weir("txn", "list", check=False).returncode == 0, 60, "an empty list, as there is no transaction log")
+
+
+@test
+def a_listing_succeeds_only_with_all_coordinators():
+    conf = {"offsets.topic.num.partitions": 2, "offsets.topic.replication.factor": 2, "transaction.state.log.num.partitions": 2,
+            "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
+    with Cluster(2, conf, NEVER_FENCED) as c:
+        c.create("t", [[1]])
+        for group in ("g1", "g2"):    # one in each partition
+            c.weir("groups", "reset-offsets", group, "t", "--to", "earliest", "--yes")
+        producer(c, transactional_id="w").init_transactions(120)
+        c.kill(2)
+        for command in ("list", "export"):
+            def list_groups(command=command):
+                done = c.weir("groups", command, check=False)
+                return done.returncode == 0 and done
+            listed = wait_for(list_groups, 60, f"groups {command} to succeed").stdout
+            expect_eq(re.findall(r"\bg\d", listed), ["g1", "g2"], "groups")
+        done = c.weir("txn", "list", check=False)
+        expect(done.returncode == 4 and "2 do" in done.stderr, f"a coordinator without a successor: {done}")
+
+
+@test
+def a_silent_broker_gets_no_request_after_the_probe():
+    with Cluster(2, controller_conf=NEVER_FENCED) as c:
+        c.create("t", [[1, 2]])
+        first, silent = c.bootstrap.split(",")
+
+        def check_requests(line):
+            def list_requests():
+                with tempfile.TemporaryDirectory() as folder:
+                    done = c.weir(*line.format(folder).split(), "--explain", "--timeout", "2s", "-b", first, check=False)
+                return "error: " not in done.stderr.split(silent)[0] and set(re.findall(rf"-> {silent} +(\w+)", done.stderr))
+            expect_eq(wait_for(list_requests, 60, f"{line} to reach the brokers"), {"Metadata"}, f"requests of {line}")
+        c.pause(2)
+        with futures.ThreadPoolExecutor(6) as pool:
+            list(pool.map(check_requests, ("debug bundle {}", "trash list", "storage usage", "clients list", "brokers logdirs",
+                                           "cluster top --interval 0.1s")))
+        c.resume(2)
 
 
 main()

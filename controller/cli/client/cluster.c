@@ -10,6 +10,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/connection_pool.h"
+#include "controller/cli/client/silent_brokers.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -34,7 +35,9 @@ struct cluster {
 	struct peer_addr preferred; /* for requests to any broker: it responded last */
 	bool negotiates, has_addresses;
 	int64_t next_lookup_ms;
-	struct map silent; /* broker id -> struct silence */
+	struct map silent;         /* broker id -> struct silence */
+	struct peer_addr *skipped; /* see silent_brokers.h */
+	int n_skipped;
 };
 
 static void load_addresses(struct cli *);
@@ -62,6 +65,7 @@ void cluster_close(struct cluster *c)
 {
 	forget_image(c);
 	routes_fini(&c->routes);
+	mem_free(c->skipped);
 	mem_free(c);
 }
 
@@ -97,10 +101,10 @@ static struct addr copy_address(struct cli *cli, const struct peer_addr *from)
 	return (struct addr){ cli_z(cli, str_of(from->host)), from->port };
 }
 
-static void prefer_address(struct cluster *c, struct addr at)
+static void store_address(struct peer_addr *to, struct addr at)
 {
-	(void)snprintf(c->preferred.host, sizeof(c->preferred.host), "%s", at.host);
-	c->preferred.port = at.port;
+	(void)snprintf(to->host, sizeof(to->host), "%s", at.host);
+	to->port = at.port;
 }
 
 void cluster_set_bootstrap(struct cli *cli, const struct broker_addresses *given, int first)
@@ -109,7 +113,7 @@ void cluster_set_bootstrap(struct cli *cli, const struct broker_addresses *given
 	bool is_same = given->n == c->routes.n_bootstrap;
 
 	if (first < given->n)
-		prefer_address(c, given->at[first]);
+		store_address(&c->preferred, given->at[first]);
 	for (int i = 0; is_same && i < given->n; i++)
 		is_same = is_same_address(given->at[i], &c->routes.v[i].address);
 	if (is_same)
@@ -227,6 +231,14 @@ static bool is_silent(const struct cluster *c, const struct cluster_part *p, int
 	       cli_now_ms() < s->until_ms;
 }
 
+static bool is_skipped(const struct cluster *c, struct addr at)
+{
+	for (int i = 0; c && i < c->n_skipped; i++)
+		if (is_same_address(at, &c->skipped[i]))
+			return true;
+	return false;
+}
+
 /* Sets p->to.  False: the part has failed already. */
 static bool route_part(struct cli *cli, struct cluster_part *p, int64_t timeout_ms)
 {
@@ -242,7 +254,8 @@ static bool route_part(struct cli *cli, struct cluster_part *p, int64_t timeout_
 		p->problem = "no address is known";
 	} else if ((is_by_id || p->broker == CLUSTER_ANY_BROKER) && cli_flag(cli, "saved")) {
 		cluster_fail_part(p, &none, ERR_REFUSED);
-	} else if (is_by_id && is_silent(cli->cluster, p, timeout_ms)) {
+	} else if (is_skipped(cli->cluster, to) ||
+		   (is_by_id && is_silent(cli->cluster, p, timeout_ms))) {
 		cluster_fail_part(p, &none, ERR_TIMEOUT);
 	}
 	return !p->err;
@@ -430,12 +443,12 @@ static enum err send_to_any(struct cli *cli, struct cluster_part *p, int64_t eac
 		*p = (struct cluster_part){ .broker = CLUSTER_ANY_BROKER,
 					    .to = all.v[(all.first + i) % all.n],
 					    .call = call };
-		prefer_address(cli->cluster, p->to);
+		store_address(&cli->cluster->preferred, p->to);
 		if (!send_to_one(cli, p, i64_min(each_ms, (deadline_ms - cli_now_ms()) / shares))) {
 			learn_from_response(cli->cluster, &p->call);
 			break;
 		}
-		prefer_address(cli->cluster, all.v[(all.first + i + 1) % all.n]);
+		store_address(&cli->cluster->preferred, all.v[(all.first + i + 1) % all.n]);
 		problems = problems ? arena_printf(&cli->mem, "%s; %s", problems, p->problem).at
 				    : p->problem;
 		if (p->err == ERR_DENIED || (p->is_sent && !is_repeatable))
@@ -627,6 +640,40 @@ struct cluster_parts cluster_request_all(struct cli *cli, struct kafka_call call
 	}
 	cluster_send_each(cli, &all, timeout_ms);
 	return all;
+}
+
+void silent_brokers_detect(struct cli *cli, enum broker_set set, int64_t timeout_ms)
+{
+	struct cluster *c = cli->cluster;
+	struct cluster_parts all = { 0 };
+
+	if (cli_flag(cli, "saved"))
+		return;
+	for (int32_t i = 0; i < c->image->n_brokers; i++) {
+		const struct image_broker *b = c->image->brokers[i];
+		/* By address, so that no routes are learned from a fenced broker. */
+		struct cluster_part p = { .broker = b->id, .to = cluster_find_address(cli, b->id) };
+
+		if (!(set & (b->is_fenced ? BROKERS_FENCED : BROKERS_IN_SERVICE)) ||
+		    is_skipped(c, p.to))
+			continue;
+		p.call = requests_build_metadata(&cli->mem, NULL, 0, false, NULL);
+		p.call.out = schema_new(p.call.out_schema, &cli->mem, 1);
+		all.v = cli_grow_array(cli, all.v, all.n, sizeof(*all.v));
+		all.v[all.n++] = p;
+	}
+	cluster_send_each(cli, &all, timeout_ms);
+	for (int i = 0; all.v && i < all.n; i++) {
+		if (all.v[i].err != ERR_TIMEOUT)
+			continue;
+		c->skipped = mem_grow(c->skipped, sizeof(*c->skipped) * ((size_t)c->n_skipped + 1));
+		store_address(&c->skipped[c->n_skipped++], all.v[i].to);
+	}
+}
+
+void silent_brokers_forget(struct cli *cli)
+{
+	cli->cluster->n_skipped = 0;
 }
 
 const char *cluster_name_failed(struct cli *cli, const struct cluster_parts *all)

@@ -9,6 +9,7 @@
 #include "controller/cli/base/json.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/silent_brokers.h"
 #include "controller/cli/client/view.h"
 #include "kafka/api_versions.h"
 
@@ -127,6 +128,8 @@ static int cmd_brokers_logdirs(struct cli *cli)
 		code = find_broker(cli, &v, &one);
 	if (code)
 		goto out;
+	if (!one)
+		silent_brokers_detect(cli, BROKERS_REGISTERED, ASK_MS);
 	out_begin(&o, cli, "LogDirList", columns, ARRAY_LEN(columns));
 	for (int32_t i = 0; i < v.image->n_brokers; i++) {
 		if (one && v.image->brokers[i] != one)

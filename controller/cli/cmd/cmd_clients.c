@@ -5,6 +5,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
 #include "controller/cli/client/dispatch.h"
+#include "controller/cli/client/silent_brokers.h"
 #include "controller/cli/client/view.h"
 #include "controller/cli/commands.h"
 #include "kafka/weir_client_metrics.h"
@@ -140,6 +141,10 @@ static int print_brokers(struct out *o, const struct image *image, int64_t only_
 {
 	int failure = CLI_OK, n_listed = 0;
 
+	if (only_broker < 0) {
+		silent_brokers_detect(o->cli, BROKERS_IN_SERVICE, REQUEST_MS);
+		silent_brokers_detect(o->cli, BROKERS_FENCED, FENCED_REQUEST_MS);
+	}
 	for (int32_t i = 0; i < image->n_brokers; i++) {
 		int code;
 

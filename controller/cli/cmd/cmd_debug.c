@@ -10,6 +10,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/profile.h"
 #include "controller/cli/base/times.h"
+#include "controller/cli/client/silent_brokers.h"
 #include "controller/cli/client/view.h"
 
 #include <dirent.h>
@@ -19,6 +20,8 @@
 #include <time.h>
 
 /* ---- bundle ---------------------------------------------------------------------------------- */
+
+#define PROBE_MS 5000
 
 struct piece {
 	const char *file, *path; /* of the command */
@@ -78,14 +81,10 @@ static void add(struct bundle *b, const struct piece *p)
 	b->failed += code != CLI_OK && code != CLI_FAILED; /* 1: it found something */
 }
 
-static void add_brokers(struct bundle *b)
+static void add_brokers(struct bundle *b, const struct image *image)
 {
-	struct view v;
-
-	if (view_load(b->cli, &v))
-		return;
-	for (int32_t i = 0; i < v.image->n_brokers; i++) {
-		int32_t id = v.image->brokers[i]->id;
+	for (int32_t i = 0; i < image->n_brokers; i++) {
+		int32_t id = image->brokers[i]->id;
 
 		add(b,
 		    &(struct piece){ arena_printf(&b->cli->mem, "configs-broker-%d.json", id).at,
@@ -95,7 +94,6 @@ static void add_brokers(struct bundle *b)
 					"brokers api-versions",
 					arena_printf(&b->cli->mem, "%d", id).at, NULL, NULL });
 	}
-	view_fini(&v);
 }
 
 static const char *bundle_dir(struct cli *cli)
@@ -128,13 +126,20 @@ static void add_all(struct bundle *b)
 		{ .file = "events.json", .path = "events", .flag = "last", .value = "5000" },
 	};
 	struct local l;
+	struct view v;
+	bool has_view = view_load(b->cli, &v) == CLI_OK;
 
+	if (has_view)
+		silent_brokers_detect(b->cli, BROKERS_REGISTERED, PROBE_MS);
 	for (size_t i = 0; i < ARRAY_LEN(pieces); i++)
 		add(b, &pieces[i]);
 	add(b, &(struct piece){ .file = "metadata-saved.txt",
 				.path = "metadata snapshot save",
 				.arg = arena_printf(&b->cli->mem, "%s/metadata.weir", b->dir).at });
-	add_brokers(b);
+	if (has_view) {
+		add_brokers(b, v.image);
+		view_fini(&v);
+	}
 	local_init(&l, b->cli);
 	if (!cli_flag(b->cli, "bootstrap") && !b->cli->profile[0] && local_exists(&l))
 		add(b, &(struct piece){ .file = "local-logs.json",

@@ -3,6 +3,7 @@
 #include "controller/cli/client/dispatch.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/silent_brokers.h"
 #include "controller/cli/model/quotas.h"
 #include "controller/cli/client/view.h"
 
@@ -295,6 +296,7 @@ static int cmd_quotas_top(struct cli *cli)
 	if ((code = view_load(cli, &v)))
 		return code;
 	strmap_init(&t.users, 1);
+	silent_brokers_detect(cli, BROKERS_IN_SERVICE, ASK_MS);
 	from_ms = cli_now_ms();
 	was = request_usage(&t);
 	if (!t.code) {

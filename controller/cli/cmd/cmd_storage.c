@@ -9,6 +9,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
+#include "controller/cli/client/silent_brokers.h"
 #include "controller/cli/model/trash/trash.h"
 #include "controller/cli/client/view.h"
 #include "kafka/weir_storage.h"
@@ -397,6 +398,7 @@ static int cmd_storage_usage(struct cli *cli)
 	if (code || (code = view_load(cli, &v)))
 		return code;
 	if (!(code = view_has_topics(cli, &v, cli->args, cli->n_args))) {
+		silent_brokers_detect(cli, BROKERS_REGISTERED, ASK_MS);
 		for (int32_t i = 0; i < v.image->n_brokers; i++)
 			ask(&u, v.image->brokers[i]);
 		print(&u);

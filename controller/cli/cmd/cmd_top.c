@@ -9,6 +9,7 @@
 #include "controller/cli/base/json.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/silent_brokers.h"
 #include "controller/cli/watch.h"
 
 #include <inttypes.h>
@@ -296,6 +297,7 @@ static int once(struct cli *cli)
 	if ((code = view_load(cli, &v)))
 		return code;
 	t.view = &v;
+	silent_brokers_detect(cli, BROKERS_IN_SERVICE, ASK_MS);
 	take_picture(&t, &t.was);
 	cli_sleep_ms(interval_ms);
 	take_picture(&t, &t.is);

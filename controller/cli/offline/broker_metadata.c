@@ -4,6 +4,7 @@
 
 #include "common/wire/kerr.h"
 #include "controller/cli/client/dispatch.h"
+#include "controller/cli/client/silent_brokers.h"
 #include "controller/cli/client/view.h"
 
 #include <stdio.h>
@@ -151,6 +152,7 @@ static int read_brokers(struct reading *r, struct image *list)
 
 	image_get(list); /* it may be the best one so far, and be replaced */
 	cluster_set_image(r->cli, list);
+	silent_brokers_detect(r->cli, BROKERS_REGISTERED, ANSWER_MS);
 	for (int32_t i = 0; i < list->n_brokers && !code; i++)
 		code = read_broker(r, list->brokers[i]);
 	image_put(list);

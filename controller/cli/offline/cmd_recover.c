@@ -18,6 +18,7 @@
 #include "controller/cli/offline/new_quorum.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/saved.h"
+#include "controller/cli/client/silent_brokers.h"
 #include "controller/cli/client/sock.h"
 #include "controller/cli/client/view.h"
 #include "controller/server/recover.h"
@@ -28,6 +29,7 @@
 #include <unistd.h>
 
 #define ANSWER_MS 2000
+#define PROBE_MS 5000
 #define NAMED_MAX 5
 
 struct survey {
@@ -166,6 +168,7 @@ static int refuse_loss(struct cli *cli, const struct recover *r, int32_t broker,
 static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
 {
 	cluster_set_image(cli, r->image);
+	silent_brokers_detect(cli, BROKERS_REGISTERED, PROBE_MS);
 	for (int32_t i = 0; i < r->image->n_brokers; i++) {
 		const struct image_broker *b = r->image->brokers[i];
 		struct history_position seen;
@@ -199,6 +202,9 @@ static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
 /* A controller that was recovered but not started answers nobody, so the brokers remember it. */
 static int claim_recovery(struct cli *cli, const struct recover *r)
 {
+	/* A broker that was silent may be the only one that knows of an earlier claim. */
+	silent_brokers_forget(cli);
+	silent_brokers_detect(cli, BROKERS_REGISTERED, PROBE_MS);
 	for (int32_t i = 0; i < r->image->n_brokers; i++) {
 		int32_t first = broker_claim_recovery(cli, r->image->brokers[i], cluster_of(r),
 						      r->id, cli_switch(cli, "force"));

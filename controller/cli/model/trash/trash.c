@@ -9,6 +9,7 @@
 #include "controller/cli/client/visibility.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/client/connection_pool.h"
+#include "controller/cli/client/silent_brokers.h"
 
 #define ASK_MS 15000
 #define CHANGE_MS 3600000     /* staging reads the records, and may copy them */
@@ -83,6 +84,7 @@ int trash_collect(struct cli *cli, const struct view *v, const char *topic, stru
 
 	*out = (struct trash_list){ 0 };
 	request.topic = (char *)(uintptr_t)topic;
+	silent_brokers_detect(cli, BROKERS_REGISTERED, ASK_MS);
 	for (int32_t i = 0; i < im->n_brokers; i++) {
 		int error = exchange(cli, im->brokers[i], &request, &message, &lists[i]);
 
