@@ -8,7 +8,7 @@ import time
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from lib.clients import producer, read_all, send, send_ok, values
-from lib.cluster import SANITIZED, Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import NEVER_FENCED, PATIENCE, SANITIZED, Cluster, expect, expect_eq, main, test, wait_for
 from lib.history import BASE, Load, equal_replicas
 
 QUIET = {"reconnect_backoff_ms": 20, "reconnect_backoff_max_ms": 500}
@@ -169,13 +169,18 @@ def codecs_of_topic_and_producer_differ():
 @test
 def two_hundred_producers_and_a_moving_leader():
     n = 60 if SANITIZED else 200
-    with Cluster() as c:
+    # A record's timeout spans all restarts, and the 30 s for which a new leader may defer an unknown producer.
+    seconds = 120 * PATIENCE
+    conf = {**QUIET, "message_timeout_ms": int(seconds * 1000),
+            # By default, a producer that has missed a change refreshes its metadata after five minutes.
+            "topic_metadata_refresh_interval_ms": 10000, "metadata_max_age_ms": 900000}
+    with Cluster(controller_conf=NEVER_FENCED) as c:    # the producers' threads can starve a broker
         c.create("t", [[1, 2, 3], [2, 3, 1], [3, 1, 2]], min_insync_replicas=2)
-        ps = [producer(c, enable_idempotence=True, **QUIET) for _ in range(n)]
+        ps = [producer(c, enable_idempotence=True, **conf) for _ in range(n)]
         errors, acked = [], []
 
         def done(err, msg):
-            (errors if err else acked).append(str(err) if err else msg.value())
+            (errors if err else acked).append(f"{msg.value()} to t-{msg.partition()}: {err}" if err else msg.value())
         for rnd in range(4):
             for i, p in enumerate(ps):
                 p.produce("t", value=b"%d.%d" % (i, rnd), partition=(i + rnd) % 3, on_delivery=done)
@@ -184,8 +189,8 @@ def two_hundred_producers_and_a_moving_leader():
                 c.kill(victim)
                 c.restart(victim)
         for p in ps:
-            p.flush(60)
-        expect_eq(errors[:3], [], "errors")
+            expect_eq(p.flush(seconds), 0, "records without a response")
+        expect_eq(errors[:3], [], f"the first of {len(errors)} errors")
         got = [v for k in range(3) for v in values(c, "t", k)]
         expect_eq(sorted(got), sorted(b"%d.%d" % (i, r) for i in range(n) for r in range(4)), "records")
         for k in range(3):

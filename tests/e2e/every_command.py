@@ -19,6 +19,7 @@ from concurrent import futures
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import command_table as table
 from lib.cluster import NEVER_FENCED, PATIENCE, TESTS, WEIR, Failed, expect, expect_eq, main, test, wait_for
+from lib.msg import Line
 from lib.proxied import ProxiedCluster
 
 TOOLS_FILE = pathlib.Path(__file__).resolve().parents[2] / "controller/cli/compat/compat_tools.c"
@@ -32,6 +33,10 @@ CONTROLLER_CONF = {**NEVER_FENCED, "auto.leader.rebalance.enable": "false", "def
 # Requests whose result does not depend on which broker leads or coordinates.
 UNROUTED = re.compile("ApiVersions|Sasl|Metadata|FindCoordinator|WeirControl|WeirClient|DescribeCluster|DescribeQuorum|DescribeLogDirs|"
                       "Config|Acls|Quotas|Scram|Telemetry|Topics|CreatePartitions|ElectLeaders|Reassignments|RaftVoter|Features")
+# These wait for the controller's or the brokers' disks, and not for a silent broker.
+WRITES_METADATA = re.compile("topics (create|alter|clone)|kafka-(topics|acls)|users|acls|quotas set|leaders|kafka-leader|replicas|"
+                             "brokers (un)?(drain|fence|register)|balancer (pause|resume|cancel)|quorum (transfer|remove|add)")
+STALL_SECONDS = 1    # whatever --timeout says, commands give a broker as little as 2 s
 
 
 def squeeze(text):
@@ -61,6 +66,35 @@ class Command:
             f.close()
 
 
+class StallMonitor:
+    """Notices when the machine stalls broker 1 or 2, or this process with its proxies."""
+
+    def __init__(self, c):
+        self.stalled_at, self.probed_at, self.is_stopped = 0, time.monotonic(), threading.Event()
+        self.thread = threading.Thread(target=self.probe_brokers, args=[c], daemon=True)
+        self.thread.start()
+
+    def probe_brokers(self, c):
+        with Line(c.brokers[1]["address"]) as first, Line(c.brokers[2]["address"]) as second:
+            while not self.is_stopped.wait(0.2):
+                for line in (first, second):
+                    line.ask("ApiVersions", 0)
+                self.note_stall()
+                self.probed_at = time.monotonic()
+
+    def note_stall(self):
+        if self.thread.is_alive() and time.monotonic() - self.probed_at > STALL_SECONDS:
+            self.stalled_at = time.monotonic()
+
+    def has_stalled_since(self, start):
+        self.note_stall()
+        return self.stalled_at > start
+
+    def close(self):
+        self.is_stopped.set()
+        self.thread.join()
+
+
 class Runner:
     """Runs the table through the proxies, and requires the complete result of each row."""
     workers = 32
@@ -72,6 +106,7 @@ class Runner:
                       "source": source.proxies[1].address, "cluster_id": re.escape(c.weir("cluster", "id").stdout.strip()),
                       **{f"broker_{broker}": proxy.address for broker, proxy in c.proxies.items()}}
         self.timeout, self.may_start = timeout, threading.Event()
+        self.monitor = StallMonitor(c)
         with open(f"{c.dir}/plan.properties", "a") as plan:    # `chaos run` takes its timeout from the plan
             plan.write(f"recovery.timeout={self.names['timeout']}\n")
 
@@ -81,9 +116,10 @@ class Runner:
     def build_words(self, row):
         first, *rest = self.fill(row.line).split()
         login, bootstrap = ["--command-config", self.c.client_file], self.names["broker_1"]
+        timeout = 30 * PATIENCE if WRITES_METADATA.match(row.line) else self.timeout
         if first.startswith("kafka-"):
-            return [first, "--bootstrap-server", bootstrap, *login, "--timeout", f"{self.timeout * 1000:.0f}", *rest]
-        return [WEIR, first, *rest, *login, "--timeout", self.names["timeout"], *([] if "-b" in rest else ["-b", bootstrap])]
+            return [first, "--bootstrap-server", bootstrap, *login, "--timeout", f"{timeout * 1000:.0f}", *rest]
+        return [WEIR, first, *rest, *login, "--timeout", f"{timeout:.0f}s", *([] if "-b" in rest else ["-b", bootstrap])]
 
     def find_missing(self, row, command):
         stdout = squeeze(command.read_output()[0])
@@ -102,7 +138,7 @@ class Runner:
             with contextlib.suppress(Failed):
                 return wait_for(has_result, 2, "the output")
         if not command.has_ended(self.long_seconds):
-            wait_for(cause_event, 30, f"output that matches {row.shows}")
+            wait_for(cause_event, 90, f"output that matches {row.shows}")
             command.process.send_signal(signal.SIGINT)
 
     def finish(self, row, command):
@@ -140,7 +176,7 @@ class Runner:
         if row.effect:
             self.check_effect(*row.effect)
 
-    def run_row(self, row):
+    def try_row(self, row):
         """Returns whether it passed."""
         if row.before:
             row.before(self.c)
@@ -157,6 +193,18 @@ class Runner:
                       f"    stdout: {stdout}\n    stderr: {stderr}\n", end="", flush=True)
         return not problem
 
+    def was_disturbed(self, start):
+        return self.monitor.has_stalled_since(start)
+
+    def run_row(self, row):
+        """A command rightly takes a stalled broker for a silent one.  Only after a measured stall is a row repeated."""
+        for _ in range(4):
+            start = time.monotonic()
+            has_passed = self.try_row(row)
+            if has_passed or not self.was_disturbed(start):
+                break
+        return has_passed
+
     def run_rows(self, rows, workers):
         """The next row starts when the last has ended or seems to wait, so that few use the CPU at once."""
         with futures.ThreadPoolExecutor(workers) as pool:
@@ -170,8 +218,9 @@ class Runner:
         self.failures += [row.line for row, future in started.items() if not future.result()]
 
     def run_table(self):
-        self.run_rows(table.OVERVIEWS, self.workers)
-        self.run_rows(table.INDEPENDENT, self.workers)
+        with contextlib.closing(self.monitor):
+            self.run_rows(table.OVERVIEWS, self.workers)
+            self.run_rows(table.INDEPENDENT, self.workers)
         self.run_rows(table.SEQUENTIAL, 1)
         expect(not self.failures, f"{len(self.failures)} rows failed: {'; '.join(self.failures)}")
 
@@ -200,16 +249,15 @@ class LeaderChangeRunner(Runner):
                     return
             self.failures.append(f"no leader moved before {api}")
 
-    def run_row(self, row):
-        """On a starved machine the move can take so long that the broker counts as silent.  Only then is a row repeated."""
-        for _ in range(4):
-            self.is_armed, self.held_seconds = True, 0
-            has_passed = super().run_row(row)
-            with self.lock:    # waits for a move in progress
-                self.is_armed = False
-            if has_passed or self.held_seconds < LONG_SECONDS / 2:
-                break
+    def try_row(self, row):
+        self.is_armed, self.held_seconds = True, 0
+        has_passed = super().try_row(row)
+        with self.lock:    # waits for a move in progress
+            self.is_armed = False
         return has_passed
+
+    def was_disturbed(self, start):
+        return self.held_seconds >= LONG_SECONDS / 2 or super().was_disturbed(start)
 
 
 class SilentBrokerRunner(Runner):
@@ -294,4 +342,5 @@ def run_in_pairs():
 
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGINT, signal.default_int_handler)    # a background job ignores it, and so would its commands
     sys.exit(main() if sys.argv[1:] else run_in_pairs())

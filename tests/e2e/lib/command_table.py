@@ -4,8 +4,10 @@ Brokers 1 and 2 have all replicas; broker 3 is a spare.  Broker 1 leads every pa
 broker 2 every partition 1, g2 and w2, so a complete list needs both.  A row that changes something has its own topic,
 group or mirror.  Commands run in the cluster's directory, and every_command.py fills in the {names}.
 """
+import itertools
 import json
 import pathlib
+import shutil
 
 from telemetry import encode_metric, encode_payload, push, subscribe
 
@@ -55,8 +57,18 @@ def displace_leader(c):
     reassign(c, [{"topic": "t", "partition": 0, "replicas": [1, 2]}])
 
 
-def create_topic(topic):
-    return lambda c: c.weir("topics", "create", topic, "--if-not-exists")
+def create_topic(prefix):
+    """Each call creates another topic, so that a command that missed one event sees the next."""
+    numbers = itertools.count()
+    return lambda c: c.weir("topics", "create", f"{prefix}{next(numbers)}")
+
+
+def remove_folder(name):
+    return lambda c: shutil.rmtree(pathlib.Path(c.dir, name), ignore_errors=True)
+
+
+def wait_for_moves(c):
+    wait_for(lambda: not c.json("replicas", "status")["items"], 60, "the reassignments to end")
 
 
 def wait_for_quorum(c):
@@ -70,11 +82,14 @@ def lead_quorum_from_101(c):
 
 
 def stop_spare_broker(c):
+    """A new controller notices the kill only if the broker has connected to it."""
+    wait_for(lambda: c.json("brokers", "describe", "3")["connected"], 60, "broker 3 to reach the controller")
     c.kill(3)
     wait_for(lambda: c.json("brokers", "describe", "3")["state"] == "fenced", 60, "broker 3 to be fenced")
 
 
 def stop_controllers(c):
+    c.weir("topics", "create", "last")    # returns once all brokers have the current metadata
     for node in c.nodes.keys() - c.brokers.keys():
         c.kill(node)
 
@@ -95,7 +110,8 @@ ALL_RECORDS = [rf"\br{partition}-{i}\b" for partition, count in enumerate((7, 11
 
 # These may run at the same time, in any order.  The slow ones are first.
 INDEPENDENT = [
-    Row("chaos run --plan plan.properties --for {long} --dir chaos --yes -o json", "lost: ?0", "acknowledged: ?[1-9]"),
+    Row("chaos run --plan plan.properties --for {long} --dir chaos --yes -o json", "lost: ?0", "acknowledged: ?[1-9]",
+        before=remove_folder("chaos")),
     Row(f"bench produce bench-produce {BENCH} --yes", BENCH_RESULT),
     Row(f"bench consume t {BENCH}", BENCH_RESULT),
     Row(f"bench latency bench-latency {BENCH} --yes", BENCH_RESULT),
@@ -237,7 +253,8 @@ INDEPENDENT = [
 
 # These judge or list the whole cluster, so they run before anything changes.
 OVERVIEWS = [
-    Row("debug bundle bundle", "cluster health 0", "brokers logdirs 0", "topics describe 0", "doctor 0"),
+    Row("debug bundle bundle", "cluster health 0", "brokers logdirs 0", "topics describe 0", "doctor 0",
+        before=remove_folder("bundle")),
     Row("cluster health", "^HEALTHY", "brokers 3 of 3 up"),
     Row("cluster check", "brokers ok 3 of 3 up", " 0 brokers silent"),
     Row("cluster can-restart 3", "^YES broker 3"),
@@ -265,7 +282,7 @@ SEQUENTIAL = [
     Row("replicas set-factor tuned 1", "done 2 partitions"),
     Row("replicas reassign --topics tuned --to 1", r"done \d partition"),
     Row("kafka-reassign-partitions --execute --reassignment-json-file moves.json", "broker-2/data", "Successfully started"),
-    Row("kafka-reassign-partitions --verify --reassignment-json-file moves.json", "k-moved-0 is completed"),
+    Row("kafka-reassign-partitions --verify --reassignment-json-file moves.json", "k-moved-0 is completed", before=wait_for_moves),
     Row("replicas status", "no reassignment"),
     Row("replicas cancel", "no matching reassignment"),
     Row("replicas rebalance", r"done \d+ partition"),
@@ -371,6 +388,7 @@ def place_leaders(c):
     plan = [{"topic": p["topic"], "partition": p["partition"], "replicas": [2, 1] if p["partition"] else [1, 2]}
             for p in c.json("partitions", "list")["items"]]
     reassign(c, plan)
+    wait_for(lambda: all(len(p["isr"]) == 2 for p in c.json("partitions", "list")["items"]), 60, "all replicas to be in sync")
     c.weir("leaders", "elect", "--all", "--preferred")
 
 
@@ -386,3 +404,4 @@ def prepare(c, source):
     connect_clients(c)
     create_mirrors(c, source)
     place_leaders(c)
+    wait_for(lambda: c.weir("cluster", "health", check=False).returncode == 0, 60, "a healthy cluster")
