@@ -1,7 +1,6 @@
 /* addr.c - addresses and the options of a socket.
  *
- * Only addr_resolve may block (it asks the resolver); everybody calls it from a job of the io pool,
- * except a listener at start. */
+ * Only addr_resolve may block.  It runs in resolver.c, and for a listener at start. */
 #include "common/net/internal.h"
 #include <arpa/inet.h>
 #include <errno.h>
@@ -67,7 +66,7 @@ void sock_doubt(int fd, int64_t ms)
 	setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &after_ms, sizeof(after_ms));
 }
 
-/* Without getaddrinfo, so that dialling an address needs no job. */
+/* Without getaddrinfo, so that dialling an address needs no thread. */
 bool addr_numeric(const struct peer_addr *a, struct sockaddr_storage *s, socklen_t *n)
 {
 	struct sockaddr_in v4 = { .sin_family = AF_INET, .sin_port = htons((uint16_t)a->port) };

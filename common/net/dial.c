@@ -1,16 +1,17 @@
-/* dial.c - connecting: look the name up in a job, then try its addresses, all within one deadline.
+/* dial.c - connecting: look the name up (resolver.h), then try its addresses.
  *
- *   dial_conn -> look_up (job) -> looked_up -> try_next -> start -> on_decided -> conn_opened
+ *   dial_conn -> the resolver  -> looked_up -> try_next -> start -> on_decided -> conn_opened
  *                                                 ^---- refused, or silent for STAGGER_MS
  *
  * An address that says nothing holds up nobody: the next one is tried beside it, and who answers
  * first is taken (RFC 8305, section 5).
  *
  * Every outcome is told from the loop, never from inside dial: callers need not expect to be called
- * back before they have stored the conn.  A conn closed during the lookup leaves the struct dial to
- * looked_up. */
+ * back before they have stored the conn.  A conn closed while the result of its lookup is in the
+ * mail leaves the struct dial to looked_up. */
 #include "common/net/tls.h"
 #include "common/base/log.h"
+#include "common/net/resolver.h"
 #include <errno.h>
 #include <unistd.h>
 
@@ -22,20 +23,16 @@ struct attempt {
 	struct event decided;
 };
 struct dial {
-	struct job lookup;
+	struct name_request lookup;
 	struct conn *conn; /* NULL: closed while the lookup was on its way */
 	bool looking_up;
-	struct peer_addr addr;
-	struct sockaddr_storage v[ADDRS_MAX];
-	socklen_t len[ADDRS_MAX];
 	struct attempt attempt[ADDRS_MAX]; /* of the address in the same place */
-	int n, at, n_open;
+	int at, n_open;
 	enum err last;
 	struct timer deadline, stagger;
 };
 
-static void look_up(struct job *);
-static void looked_up(struct job *);
+static void looked_up(struct mail *);
 static void try_next(void *conn);
 static enum err start(struct conn *, int i);
 static void on_decided(evutil_socket_t, short, void *);
@@ -43,7 +40,7 @@ static int take_fd(struct attempt *);
 static bool is_self(int fd);
 static void on_deadline(void *);
 
-/* A numeric address needs no job, so dialling it begins in this turn. */
+/* A numeric address needs no lookup, so dialling it begins in this turn. */
 struct conn *dial_conn(struct env *env, const struct peer_addr *addr, const struct conn_events *on,
 		       void *arg)
 {
@@ -54,21 +51,22 @@ struct conn *dial_conn(struct env *env, const struct peer_addr *addr, const stru
 	c->arg = arg;
 	c->dial = d;
 	d->conn = c;
-	d->addr = *addr;
+	d->lookup.addr = *addr;
 	d->last = ERR_NOT_FOUND;
 	timer_init(&d->stagger, try_next, c);
 	timer_init(&d->deadline, on_deadline, c);
 	timer_after_ms(env, &d->deadline, c->loop->group->options.dial_timeout_ms);
 	if (addr->port <= 0 || addr->port > UINT16_MAX) {
 		conn_fail_later(c, ERR_INVALID);
-	} else if (addr_numeric(addr, &d->v[0], &d->len[0])) {
-		d->n = 1;
+	} else if (addr_numeric(addr, &d->lookup.found.v[0], &d->lookup.found.len[0])) {
+		d->lookup.found.n = 1;
 		try_next(c);
 	} else {
-		d->looking_up = true;
-		d->lookup.work = look_up;
-		d->lookup.done = looked_up;
-		env_submit(env, &d->lookup);
+		d->lookup.home = env;
+		d->lookup.done.fn = looked_up;
+		d->looking_up = resolver_submit(c->loop->group->resolver, &d->lookup) == ERR_OK;
+		if (!d->looking_up)
+			conn_fail_later(c, ERR_LIMIT);
 	}
 	return c;
 }
@@ -76,24 +74,20 @@ struct conn *dial_conn(struct env *env, const struct peer_addr *addr, const stru
 void dial_tls(struct conn *c, struct tls_context *context)
 {
 	ASSERT(c->state == CONN_DIALLING && !c->tls);
-	c->tls = tls_new(context, c->dial->addr.host);
+	c->tls = tls_new(context, c->dial->lookup.addr.host);
 }
 
-/* On a thread of the pool: touches nothing but the dial. */
-static void look_up(struct job *j)
+/* The deadline starts again, so that a slow lookup leaves time to connect. */
+static void looked_up(struct mail *m)
 {
-	struct dial *d = CONTAINER_OF(j, struct dial, lookup);
-	d->n = addr_resolve(&d->addr, false, d->v, d->len);
-}
-
-static void looked_up(struct job *j)
-{
-	struct dial *d = CONTAINER_OF(j, struct dial, lookup);
+	struct dial *d = CONTAINER_OF(m, struct dial, lookup.done);
 	d->looking_up = false;
-	if (d->conn)
-		try_next(d->conn);
-	else
+	if (!d->conn) {
 		mem_free(d);
+		return;
+	}
+	timer_after_ms(d->lookup.home, &d->deadline, d->conn->loop->group->options.dial_timeout_ms);
+	try_next(d->conn);
 }
 
 /* Skips addresses that fail at once (no route); the last error is the one told, when nobody is left
@@ -103,13 +97,13 @@ static void try_next(void *arg)
 	struct conn *c = arg;
 	struct dial *d = c->dial;
 	timer_clear(&c->loop->env, &d->stagger);
-	while (d->at < d->n) {
+	while (d->at < d->lookup.found.n) {
 		enum err e = start(c, d->at++);
 		if (e) {
 			d->last = e;
 			continue;
 		}
-		if (d->at < d->n)
+		if (d->at < d->lookup.found.n)
 			timer_after_ms(&c->loop->env, &d->stagger, STAGGER_MS);
 		return;
 	}
@@ -121,13 +115,14 @@ static enum err start(struct conn *c, int i)
 {
 	struct dial *d = c->dial;
 	struct attempt *a = &d->attempt[i];
-	const struct sockaddr_storage *to = &d->v[i];
+	const struct sockaddr_storage *to = &d->lookup.found.v[i];
 	int fd = socket(to->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return sock_err(errno);
 	sock_tune(fd, to);
 	sock_doubt(fd, c->loop->group->options.dial_timeout_ms);
-	if (connect(fd, (const struct sockaddr *)to, d->len[i]) != 0 && errno != EINPROGRESS) {
+	if (connect(fd, (const struct sockaddr *)to, d->lookup.found.len[i]) != 0 &&
+	    errno != EINPROGRESS) {
 		enum err e = sock_err(errno);
 		close(fd);
 		return e;
@@ -154,7 +149,7 @@ static void on_decided(evutil_socket_t fd, short what, void *arg)
 		code = ECONNREFUSED;
 	take_fd(a);
 	if (code == 0) {
-		c->peer = d->v[a - d->attempt];
+		c->peer = d->lookup.found.v[a - d->attempt];
 		dial_fini(c);
 		conn_attach(c, fd);
 		conn_opened(c);
@@ -204,6 +199,6 @@ void dial_fini(struct conn *c)
 	for (int i = 0; i < d->at; i++)
 		if (d->attempt[i].dial && d->attempt[i].fd >= 0)
 			close(take_fd(&d->attempt[i]));
-	if (!d->looking_up)
+	if (!d->looking_up || resolver_cancel(c->loop->group->resolver, &d->lookup))
 		mem_free(d);
 }

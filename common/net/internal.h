@@ -56,6 +56,7 @@ struct loops {
 	struct loops_options options;
 	int n;
 	struct iopool *pool;
+	struct resolver *resolver;
 	uintptr_t *threads; /* pthread_t of actors 1.. */
 	int signal_fd;
 	_Atomic bool stopping;

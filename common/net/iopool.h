@@ -1,4 +1,4 @@
-/* iopool.h - the threads that run what may block: fsync, deletes, recovery scans, name lookups.
+/* iopool.h - the threads that run what may block: fsync, deletes, recovery scans.
  *
  * Jobs start in the order they were submitted, on whichever thread is free.  A job's done() is
  * posted to the actor that submitted it.  The queue is bounded by its submitters: each has a

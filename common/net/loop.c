@@ -11,6 +11,7 @@
 #include "common/net/internal.h"
 #include "common/base/log.h"
 #include "common/env/files_posix.h"
+#include "common/net/resolver.h"
 #include <errno.h>
 #include <malloc.h>
 #include <pthread.h>
@@ -59,6 +60,7 @@ enum err loops_new(const struct loops_options *options, struct loops **out)
 	g->options = *options;
 	g->n = options->n_actors;
 	g->signal_fd = -1;
+	g->resolver = resolver_new();
 	g->v = mem_alloc((size_t)g->n * sizeof(g->v[0]));
 	g->threads = mem_alloc((size_t)g->n * sizeof(g->threads[0]));
 	struct loops_options *o = &g->options;
@@ -87,11 +89,13 @@ enum err loops_new(const struct loops_options *options, struct loops **out)
 
 void loops_free(struct loops *g)
 {
+	resolver_stop(g->resolver);
 	iopool_free(g->pool);
 	for (int i = 0; i < g->n; i++) {
 		if (g->v[i])
 			loop_free(g->v[i]);
 	}
+	resolver_free(g->resolver);
 	/* Only now: a frame may lie in a buf that is at home with another actor. */
 	for (int i = 0; i < g->n; i++) {
 		if (!g->v[i])
@@ -129,6 +133,7 @@ void loops_run(struct loops *g)
 		g->threads[i] = (uintptr_t)t;
 	}
 	run(g->v[0]);
+	resolver_stop(g->resolver);
 	loops_stop(g);
 	for (int i = 1; i < g->n; i++)
 		pthread_join((pthread_t)g->threads[i], NULL);
