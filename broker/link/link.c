@@ -4,7 +4,8 @@
  *   any --on_down, refusal, a gap in the metadata, another one is active--> rest: RESTING
  *
  * The next one is whom a standby named, else the next configured.  Each is tried once without a
- * pause: after an election every millisecond counts, and a standby knows.
+ * pause: after an election every millisecond counts, and a standby knows.  If a dial is slow,
+ * controller_probe.c tries all controllers beside it.
  *
  * While it is down the broker goes on with the image it has: leaders serve, followers fetch; only
  * what needs a decision waits, unless the other brokers are lost too (replication/isolation.h).
@@ -30,7 +31,7 @@
 /* The controller answers a registration when it is on its disk.  Backoff between attempts; and how
  * long a stopping broker waits for a controller that is not there. */
 #define REGISTER_TIMEOUT_MS 5000
-#define REGISTER_TIMEOUT_OF_MANY_MS 1500 /* one that stands still takes connections, too */
+#define REGISTER_DOUBLINGS_MAX 3
 #define REST_MIN_MS 20
 #define REST_MAX_MS 1000
 #define REST_MAX_OF_MANY_MS 250
@@ -85,6 +86,7 @@ struct ctllink *ctllink_new(struct shard *zero)
 	timer_init(&l->heartbeat, on_heartbeat_timer, l);
 	timer_init(&l->shutdown, on_shutdown_timer, l);
 	seen_open(&l->seen, l->broker);
+	ctllink_init_probes(l);
 	ctllink_ask_init(l);
 	return l;
 }
@@ -92,7 +94,8 @@ struct ctllink *ctllink_new(struct shard *zero)
 void ctllink_free(struct ctllink *l)
 {
 	rpc_close(l->rpc);
-	ctllink_probe_end(l);
+	ctllink_end_probes(l);
+	mem_free(l->search);
 	ctllink_look_end(l);
 	pulse_free(l->pulse);
 	isolation_free(l->isolation);
@@ -106,7 +109,7 @@ void ctllink_stop(struct ctllink *l)
 {
 	l->is_stopped = true;
 	rpc_close(l->rpc);
-	ctllink_probe_end(l);
+	ctllink_end_probes(l);
 	ctllink_look_end(l);
 	pulse_tell(l->pulse, NULL, -1);
 	isolation_stop_checks(l->isolation);
@@ -131,14 +134,33 @@ int64_t ctllink_broker_epoch(const struct ctllink *l)
 
 /* ---- the connection -------------------------------------------------------------------------- */
 
+struct rpc *ctllink_dial(struct ctllink *l, const struct peer_addr *addr)
+{
+	struct rpc *rpc = rpc_dial(l->env, addr, &weir__response__descriptor, &events, l);
+
+	rpc_prove(rpc, &l->self);
+	return rpc;
+}
+
+void ctllink_adopt(struct ctllink *l, struct rpc *rpc, const struct peer_addr *addr)
+{
+	l->ended = ERR_TIMEOUT;
+	ctllink_restart(l);
+	timer_clear(l->env, &l->retry);
+	l->addr = *addr;
+	l->rpc = rpc;
+	send_register(l);
+}
+
 static void dial(void *arg)
 {
 	struct ctllink *l = arg;
 
 	l->state = CTL_DIALLING;
 	l->addr = l->hint.port > 0 ? l->hint : l->broker->conf->controller[l->controller];
-	l->rpc = rpc_dial(l->env, &l->addr, &weir__response__descriptor, &events, l);
-	rpc_prove(l->rpc, &l->self);
+	l->dialled_us = env_mono_us(l->env);
+	l->rpc = ctllink_dial(l, &l->addr);
+	ctllink_start_search(l);
 }
 
 static void rest(struct ctllink *l)
@@ -150,7 +172,7 @@ static void rest(struct ctllink *l)
 	l->rpc = NULL;
 	image_put(l->snapshot); /* the next stream must not add its pieces to these */
 	l->snapshot = NULL;
-	ctllink_probe_end(l);
+	l->is_pinging = false;
 	isolation_start_checks(l->isolation);
 	l->hint.port = 0;
 	l->controller = next_controller(l);
@@ -215,15 +237,26 @@ void ctllink_restart(struct ctllink *l)
 
 static void on_up(void *arg, struct rpc *rpc)
 {
-	(void)rpc;
-	send_register(arg);
+	struct ctllink *l = arg;
+
+	if (rpc != l->rpc) {
+		ctllink_note_probe(l, rpc, true);
+		return;
+	}
+	ctllink_note_dial_time(l, (env_mono_us(l->env) - l->dialled_us) / 1000);
+	send_register(l);
 }
 
 static void on_down(void *arg, struct rpc *rpc, enum err why)
 {
 	struct ctllink *l = arg;
 
-	(void)rpc;
+	if (rpc != l->rpc) {
+		ctllink_note_probe(l, rpc, false);
+		return;
+	}
+	if (l->state == CTL_DIALLING && l->hint.port > 0 && why != ERR_DENIED)
+		l->hint_failed_us = env_mono_us(l->env);
 	l->ended = why;
 	if (l->state == CTL_REGISTERED)
 		log_info("controller", "the connection closed", F_Z("why", err_text(why)));
@@ -235,7 +268,8 @@ static void on_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 	struct ctllink *l = arg;
 	const Weir__Response *r = (const Weir__Response *)(const void *)m;
 
-	(void)rpc;
+	if (rpc != l->rpc)
+		return;
 	l->heard_us = env_mono_us(l->env);
 	isolation_stop_checks(l->isolation);
 	if (r->body_case == WEIR__RESPONSE__BODY_METADATA)
@@ -279,6 +313,7 @@ static void send_register(struct ctllink *l)
 	Weir__RetentionDefaults retention;
 
 	l->state = CTL_REGISTERING;
+	ctllink_start_search(l);
 	in.id = c->node_id;
 	in.cluster_id = l->broker->cluster_id[0] ? l->broker->cluster_id
 						 : (char *)(uintptr_t)dirs->cluster_id;
@@ -309,8 +344,8 @@ static void send_register(struct ctllink *l)
 	request.body_case = WEIR__REQUEST__BODY_REGISTER_BROKER;
 	request.register_broker = &in;
 	rpc_call(l->rpc, &request.base,
-		 c->n_controllers > 1 ? REGISTER_TIMEOUT_OF_MANY_MS : REGISTER_TIMEOUT_MS,
-		 registered, l);
+		 REGISTER_TIMEOUT_MS << i32_min(l->n_timeouts, REGISTER_DOUBLINGS_MAX), registered,
+		 l);
 	arena_reset(&l->arena);
 }
 
@@ -355,6 +390,7 @@ static void registered(void *arg, enum err e, const ProtobufCMessage *m)
 				 F_Z("why", e                    ? err_text(e)
 					    : r->status->message ? r->status->message
 								 : kerr_name(r->status->code)));
+		l->n_timeouts += e == ERR_TIMEOUT;
 		l->ended = e ? e : ERR_REFUSED;
 		ctllink_restart(l);
 		return;
@@ -363,7 +399,7 @@ static void registered(void *arg, enum err e, const ProtobufCMessage *m)
 		ctllink_refuse_history(l, r->registered_broker->metadata_end);
 		return;
 	}
-	l->tries = l->n_refused = 0;
+	l->tries = l->n_refused = l->n_timeouts = 0;
 	l->refusal[0] = '\0';
 	l->undecided_by = -1;
 	l->heard_us = env_mono_us(l->env);
@@ -379,10 +415,21 @@ static void registered(void *arg, enum err e, const ProtobufCMessage *m)
 	on_heartbeat_timer(l);
 }
 
+struct peer_addr ctllink_read_hint(const Weir__Status *s)
+{
+	struct peer_addr addr = { .port = 0 };
+
+	if (s->active_host && s->has_active_port && strlen(s->active_host) < sizeof(addr.host)) {
+		memcpy(addr.host, s->active_host, strlen(s->active_host));
+		addr.port = s->active_port;
+	}
+	return addr;
+}
+
 /* A standby says who is active; it may have become so itself since it was asked. */
 static void go_elsewhere(struct ctllink *l, const Weir__Status *s)
 {
-	struct peer_addr there = { .port = 0 };
+	struct peer_addr there = ctllink_read_hint(s);
 	bool was_hint = l->hint.port > 0;
 	struct text t;
 
@@ -392,10 +439,6 @@ static void go_elsewhere(struct ctllink *l, const Weir__Status *s)
 	l->ended = ERR_OK;
 	if (s->is_behind)
 		report_behind(l);
-	if (s->active_host && s->has_active_port && strlen(s->active_host) < sizeof(there.host)) {
-		memcpy(there.host, s->active_host, strlen(s->active_host));
-		there.port = s->active_port;
-	}
 	if (s->has_active_controller && s->active_controller == s->answered_by &&
 	    l->tries++ < l->broker->conf->n_controllers) {
 		send_register(l);

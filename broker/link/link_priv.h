@@ -27,9 +27,12 @@ struct ctllink {
 	int64_t complained_us; /* that there is none */
 	int64_t heard_us;      /* anything from it */
 	int64_t down_us;       /* when the last registration ended; the start before the first */
-	struct rpc *probe;     /* while it is silent: asks another one who is active */
-	int probed;            /* which */
-	int n_deaf;            /* how often ours answered there in a row, and not here */
+	int64_t dialled_us;    /* when the current attempt began */
+	int64_t hint_failed_us; /* when the dial of a hint last failed; 0: never */
+	int64_t allowance_ms;  /* added to deadlines that include a dial; 0 on a fast network */
+	int n_timeouts;        /* of registrations, since the last that was taken */
+	bool is_pinging;       /* a DescribeQuorum is in flight behind the registration */
+	struct controller_search *search; /* controller_probe.c */
 	struct list looks;     /* at other brokers, for the controller (peer_check.c) */
 	struct pulse *pulse;   /* NULL: one shard */
 	struct isolation *isolation;
@@ -63,7 +66,16 @@ struct ctllink {
 
 /* controller_probe.c */
 void ctllink_watch(struct ctllink *); /* at every heartbeat */
-void ctllink_probe_end(struct ctllink *);
+void ctllink_init_probes(struct ctllink *);
+void ctllink_start_search(struct ctllink *); /* the broker is not registered */
+void ctllink_end_probes(struct ctllink *);
+void ctllink_note_probe(struct ctllink *, const struct rpc *, bool is_up);
+void ctllink_note_dial_time(struct ctllink *, int64_t ms); /* lookup and handshakes included */
+/* link.c */
+struct rpc *ctllink_dial(struct ctllink *, const struct peer_addr *);
+/* Replaces the link's connection by an open one from ctllink_dial, and registers there. */
+void ctllink_adopt(struct ctllink *, struct rpc *, const struct peer_addr *);
+struct peer_addr ctllink_read_hint(const Weir__Status *); /* port 0: it has none */
 /* peer_check.c */
 void ctllink_look(struct ctllink *, const Weir__LookAt *);
 void ctllink_look_end(struct ctllink *);

@@ -7,7 +7,8 @@
  *   ctllink_look -> dial -> on_up -> ApiVersions -> on_frame: it answered
  *                                on_tick, five times: it did not      each told once, and over
  *
- * Time in which we stood still ourselves is no time that it had. */
+ * Time in which we stood still ourselves is no time that it had.  On a slow network the count
+ * starts below zero: by the link's allowance at first, and by the dial's time once connected. */
 #include "broker/link/link_priv.h"
 
 #include "common/wire/header.h"
@@ -28,6 +29,7 @@ struct look {
 	int64_t epoch;
 	struct conn *conn; /* NULL: it went; whether it was there is not known */
 	struct timer tick;
+	int64_t dialled_ms;
 	int n_ticks;
 };
 
@@ -73,7 +75,8 @@ static void begin(struct look *k)
 		end(k);
 		return;
 	}
-	k->n_ticks = 0;
+	k->n_ticks = -(int)(l->allowance_ms / TICK_MS);
+	k->dialled_ms = env_mono_ms(l->env);
 	k->conn = l->env->peers->dial(l->env, &at, &events, k);
 	if (l->env->to_brokers)
 		l->env->peers->tls->dial(k->conn, l->env->to_brokers);
@@ -89,6 +92,7 @@ static void on_up(void *arg, struct conn *conn)
 	struct writer w;
 	struct span out = { .at = sizeof(int32_t) };
 
+	k->n_ticks = -(int)i64_min((env_mono_ms(env) - k->dialled_ms) / TICK_MS, 2 * TICKS);
 	schema_init(&api_versions_request_schema, &in);
 	writer_init(&w, env->bufs, 64);
 	request_begin(&w, &h);

@@ -28,6 +28,7 @@ struct isolation {
 	struct shard *zero;
 	struct timer tick;
 	int64_t quiet_ticks;      /* since the last contact with the cluster */
+	int64_t extra_ticks;      /* for each round of probes, on a slow network */
 	int64_t follower_fetches; /* of all shards, at the last tick */
 	struct peer_probe probes[PROBES_MAX];
 	int n_probes, n_down;
@@ -63,6 +64,11 @@ void isolation_free(struct isolation *iso)
 	mem_free(iso);
 }
 
+void isolation_set_allowance(struct isolation *iso, int64_t ms)
+{
+	iso->extra_ticks = ms / TICK_MS;
+}
+
 static int64_t count_follower_fetches(const struct broker *b)
 {
 	int64_t n = 0;
@@ -96,9 +102,10 @@ static void on_tick(void *arg)
 	iso->follower_fetches = count_follower_fetches(s->broker);
 	if (!s->image || iso->follower_fetches != fetches_before)
 		note_contact(iso);
-	else if (++iso->quiet_ticks % ROUND_TICKS == PROBE_TICKS)
+	else if (++iso->quiet_ticks % (ROUND_TICKS + iso->extra_ticks) == PROBE_TICKS)
 		start_probes(iso);
-	else if (iso->quiet_ticks == ISOLATED_TICKS)
+	else if (iso->quiet_ticks >= ISOLATED_TICKS + iso->extra_ticks &&
+		 !atomic_load(&s->broker->is_isolated))
 		isolate_broker(s->broker);
 }
 

@@ -24,3 +24,5 @@ void isolation_free(struct isolation *);
 void isolation_start_checks(struct isolation *);
 /* A controller was heard, or the broker stops: ends the checks and the isolation. */
 void isolation_stop_checks(struct isolation *);
+/* Gives the probes so much more time, because connecting is slow on this network. */
+void isolation_set_allowance(struct isolation *, int64_t ms);
