@@ -300,6 +300,7 @@ static void continue_setup(struct peer_client *r, const struct buf *frame)
 		peer_restart(r, ERR_DENIED);
 	} else if (r->setup.request) {
 		send_frame(r, setup_encode_request(&r->setup, r->env->bufs));
+		timer_after_ms(r->env, &r->patience, r->conf.patience_ms);
 	} else {
 		end_setup(r);
 		begin(r);
