@@ -12,6 +12,7 @@
  *
  * A restart begins as follower, and a campaign raises the term: nobody leads a term twice. */
 #include "controller/core/raft/raft_impl.h"
+#include "controller/core/raft/raft_timing.h"
 
 static void dispatch(struct raft *, const struct raft_event *, struct raft_effects *);
 static void take_message(struct raft *, const struct raft_event *, struct raft_effects *);
@@ -64,6 +65,20 @@ void raft_fini(struct raft *r)
 	raft_log_fini(&r->log);
 }
 
+void raft_set_election_timeout(struct raft *r, int64_t min_ms, int64_t max_ms)
+{
+	ASSERT(0 < min_ms && min_ms <= max_ms);
+	r->o.election_min_ms = min_ms;
+	r->o.election_max_ms = max_ms;
+}
+
+/* Its vote has not left yet, so a new campaign would only spoil the current one. */
+static bool is_vote_overdue(const struct raft *r)
+{
+	return r->role != RAFT_FAILED && r->leader < 0 && !raft_voter_none(r->voted) &&
+	       r->persisted < r->hard_seq && r->now_ms >= r->deadline_ms;
+}
+
 void raft_step(struct raft *r, const struct raft_event *ev, struct raft_effects *out)
 {
 	enum raft_role role = r->role;
@@ -84,6 +99,7 @@ void raft_step(struct raft *r, const struct raft_event *ev, struct raft_effects 
 	out->role_changed |= r->role != role || r->term != term || r->leader != leader;
 	out->wake_ms = r->role == RAFT_FAILED   ? INT64_MAX
 		       : r->role == RAFT_LEADER ? r->heartbeat_due_ms
+		       : is_vote_overdue(r)     ? r->now_ms + r->o.election_min_ms
 						: r->deadline_ms;
 	ASSERT(r->term >= term && r->commit >= commit);
 	ASSERT(r->role != RAFT_FAILED || out->n == 0);
@@ -192,6 +208,13 @@ static void take_persisted(struct raft *r, int64_t seq, struct raft_effects *out
 	int32_t gone = 0;
 
 	ASSERT(seq <= r->seq);
+	if (is_vote_overdue(r) && seq >= r->hard_seq) {
+		/* The voters' disks may be as slow as the candidate's. */
+		int64_t late_ms = r->role == RAFT_CANDIDATE ? r->now_ms - r->deadline_ms : 0;
+
+		raft_be_patient(r);
+		r->deadline_ms += i64_min(2 * late_ms, RAFT_SLOWDOWN_MAX * r->o.election_min_ms);
+	}
 	r->persisted = i64_max(r->persisted, seq);
 	while (gone < r->n_pending && r->pending[gone].seq <= r->persisted)
 		r->durable = i64_max(r->durable, r->pending[gone++].end);
@@ -229,7 +252,7 @@ static void take_tick(struct raft *r, struct raft_effects *out)
 		raft_leader_tick(r, out);
 		return;
 	}
-	if (r->now_ms < r->deadline_ms)
+	if (r->now_ms < r->deadline_ms || is_vote_overdue(r))
 		return;
 	/* Its log is being replaced: it could neither win nor answer for what it has. */
 	if (r->is_installing) {

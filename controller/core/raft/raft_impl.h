@@ -10,6 +10,8 @@
 #pragma once
 #include "controller/core/raft/raft.h"
 
+#define RAFT_SLOWDOWN_MAX 16 /* election timeouts that a candidate may wait for slow disks */
+
 /* raft.c */
 struct raft_msg *raft_send(struct raft *, struct raft_effects *, enum raft_msg_kind,
 			   struct raft_voter to);

@@ -168,6 +168,14 @@ static void pause_before_next(struct raft *r)
 {
 	int64_t ms = r->o.heartbeat_ms << i32_min(i32_max(r->attempts - 1, 0), 16);
 
-	ms = i64_min(ms, r->o.election_min_ms);
+	ms = r->is_transfer ? r->o.election_min_ms : i64_min(ms, r->o.election_min_ms);
+	/* Votes wait for disks.  Each term without a record was an election that failed although a
+	 * majority was there; `attempts` also grows while this node is merely cut off. */
+	if (r->role == RAFT_CANDIDATE) {
+		int64_t n_failed = r->term - raft_log_end_term(&r->log) - 1;
+
+		ms = i64_max(ms, i64_min(r->o.heartbeat_ms << i64_min(n_failed, 16),
+					 RAFT_SLOWDOWN_MAX * r->o.election_min_ms));
+	}
 	r->deadline_ms = r->now_ms + raft_random(r, ms, 2 * ms);
 }

@@ -47,6 +47,19 @@ TEST(alone_it_leads_once_its_vote_is_on_disk)
 	raft_fini(&r);
 }
 
+TEST(a_campaign_waits_for_a_slow_disk)
+{
+	start(1);
+	for (int64_t now_ms = 1000; now_ms < 4000; now_ms += 100) {
+		step((struct raft_event){ .kind = RAFT_EV_TICK, .now_ms = now_ms });
+		EXPECT(out.wake_ms > now_ms);
+	}
+	step((struct raft_event){ .kind = RAFT_EV_PERSISTED, .now_ms = 4000, .seq = 1 });
+	EXPECT_EQ(r.role, RAFT_LEADER);
+	EXPECT_EQ(r.term, 1);
+	raft_fini(&r);
+}
+
 TEST(a_failed_disk_is_silent_for_ever)
 {
 	start(1);

@@ -1,0 +1,6 @@
+/* raft_timing.h - fits Raft's timeouts to the network.  Safety never depends on them. */
+#pragma once
+#include "controller/core/raft/raft.h"
+
+/* Applies to the deadlines that are set from now on. */
+void raft_set_election_timeout(struct raft *, int64_t min_ms, int64_t max_ms);
