@@ -12,6 +12,7 @@
 #include "controller/server/quorum/quorum_priv.h"
 
 #include "common/base/log.h"
+#include "controller/core/raft/raft_timing.h"
 
 #define RETRY_MIN_MS 2
 #define RETRY_MAX_MS 250
@@ -20,6 +21,9 @@
 #define WATCH_MS 1000     /* how often a dialled connection is looked at */
 #define DEAF_MS 3000      /* unanswered hellos; doubled so often while nobody says one */
 #define DEAF_DOUBLED_MAX 4
+#define NEAR_MS 50 /* the configured election timeout has room for such round trips */
+#define ROUND_TRIP_MAX_MS 1000
+#define ROUND_TRIPS 3         /* TCP needs up to so many to repair a loss */
 #define WAYS_MAX 8            /* one dialled, one accepted, and what is left of dead ones */
 #define OUTPUT_MAX (24 << 20) /* waiting on one connection; raft says again what is dropped */
 
@@ -169,17 +173,66 @@ static void dial(void *arg)
 	rpc_prove(p->rpc, p->quorum->on->self(p->quorum->arg));
 }
 
+/* The median, so that one stall or one unrequested hello changes nothing. */
+static int64_t estimate_round_trip_ms(const struct peer *p)
+{
+	const int64_t *v = p->round_trip_ms;
+
+	return i64_max(i64_min(v[0], v[1]), i64_min(i64_max(v[0], v[1]), v[2]));
+}
+
+static int32_t count_voters_within(const struct quorum *q, int64_t ms)
+{
+	const struct raft_voters *set = &q->raft.voters.set;
+	int32_t n = 0;
+
+	for (int32_t i = 0; i < set->n; i++) {
+		bool is_near = set->v[i].id == q->o->id;
+
+		LIST_FOR (p, &q->peers, struct peer, in_quorum)
+			is_near |= p->has_hello && p->hello.self.who.id == set->v[i].id &&
+				   estimate_round_trip_ms(p) < ms;
+		n += is_near;
+	}
+	return n;
+}
+
+/* The nearest majority counts: one distant controller does not slow down the others' failover. */
+static void adapt_election_timeout(struct quorum *q)
+{
+	for (int64_t ms = 0; q->has_raft && ms <= ROUND_TRIP_MAX_MS; ms += NEAR_MS)
+		if (count_voters_within(q, ms + NEAR_MS) > q->raft.voters.set.n / 2) {
+			int64_t min_ms = q->o->election_ms + ROUND_TRIPS * ms;
+
+			raft_set_election_timeout(&q->raft, min_ms, 2 * min_ms);
+			return;
+		}
+}
+
+static void note_round_trip(struct peer *p)
+{
+	int64_t *v = p->round_trip_ms;
+
+	if (p->hello_sent_us == 0)
+		return;
+	v[2] = v[1];
+	v[1] = v[0];
+	v[0] = i64_min((p->alive_us - p->hello_sent_us) / 1000, ROUND_TRIP_MAX_MS);
+	p->hello_sent_us = 0;
+	adapt_election_timeout(p->quorum);
+}
+
 static void on_up(void *arg, struct rpc *rpc)
 {
 	struct peer *p = arg;
 
 	p->is_up = true;
-	p->alive_us = env_mono_us(p->quorum->env);
+	p->alive_us = p->hello_sent_us = env_mono_us(p->quorum->env);
 	timer_after_ms(p->quorum->env, &p->retry, WATCH_MS);
 	say_hello(p->quorum, rpc, true);
 }
 
-/* Down: dial again.  Up, and nothing was heard lately: a hello is answered, or the connection is
+/* Down: dial again.  Up: a timed hello is answered, or the connection is
  * given up; the more patiently the longer nobody is there who answers.  A timer that is late says
  * that it is us who stood still. */
 static void look_after(void *arg)
@@ -200,8 +253,9 @@ static void look_after(void *arg)
 		return;
 	}
 	quorum_refresh_findings(p->quorum);
-	if (silent_ms >= WATCH_MS)
-		say_hello(p->quorum, p->rpc, true);
+	if (p->hello_sent_us == 0)
+		p->hello_sent_us = now_us;
+	say_hello(p->quorum, p->rpc, true);
 	timer_after_ms(env, &p->retry, WATCH_MS);
 }
 
@@ -247,6 +301,7 @@ static void on_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 			p->is_up = p->has_hello = false;
 			return;
 		}
+		note_round_trip(p);
 		heard_hello(q, &p->hello);
 	} else if (r->body_case == WEIR__RESPONSE__BODY_RAFT &&
 		   !(p->has_hello && quorum_is_foreign(q, &p->hello))) {

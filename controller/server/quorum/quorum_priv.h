@@ -38,6 +38,8 @@ struct peer {                            /* whom this controller dials */
 	struct hello hello;
 	int64_t heard_us;                /* for the choice of a way: repeated hellos do not count */
 	int64_t alive_us;                /* anything */
+	int64_t hello_sent_us;           /* of the hello that is being timed; 0: none */
+	int64_t round_trip_ms[3];        /* of the last hellos, newest first */
 };
 struct visitor {                         /* who dialled this controller */
 	struct list in_quorum;
