@@ -11,6 +11,7 @@
 #include "controller/server/balancer/load_store.h"
 #include "controller/server/kafka_port.h"
 #include "controller/server/link.h"
+#include "controller/server/quorum/quorum_reach.h"
 #include "controller/server/suspects.h"
 
 static void session_down(void *arg, struct rpc *, enum err);
@@ -205,6 +206,18 @@ static void session_denied(void *arg, const ProtobufCMessage *m)
 		controller_note_refusal(n, q->prove->id, q->prove->is_controller, why);
 }
 
+static void take_pulse(struct session *s, const Weir__Request *q)
+{
+	struct node *n = s->node;
+
+	if (n->is_active && s->visitor != NULL)
+		quorum_take_relayed_pulse(n->quorum, s->visitor, links_find_last_contact_us(n));
+	else if (n->is_active)
+		suspects_pulse(n, q->pulse);
+	else if (s->visitor == NULL && q->pulse->broker_epoch < 0)
+		quorum_relay_pulse(n->quorum, q);
+}
+
 /* Heartbeats are taken as they arrive and wait for nothing, however long the log takes. */
 static void session_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 {
@@ -220,8 +233,8 @@ static void session_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 		load_store_add_report(s, q->load_report);
 	else if (q->body_case == WEIR__REQUEST__BODY_ENVELOPE_RESPONSE)
 		kafka_port_take_response(s, q->envelope_response);
-	else if (q->body_case == WEIR__REQUEST__BODY_PULSE && n->is_active)
-		suspects_pulse(n, q->pulse);
+	else if (q->body_case == WEIR__REQUEST__BODY_PULSE)
+		take_pulse(s, q);
 	else if (q->body_case == WEIR__REQUEST__BODY_HELLO && s->link != NULL)
 		refuse_hello(s, q->hello);
 	else if (q->body_case == WEIR__REQUEST__BODY_HELLO)

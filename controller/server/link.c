@@ -197,6 +197,15 @@ void link_contact(struct link *l)
 	suspect_heard(&l->suspect, l->contact_us);
 }
 
+int64_t links_find_last_contact_us(struct node *n)
+{
+	int64_t last_us = 0;
+
+	MAP_FOR (slot, &n->links)
+		last_us = i64_max(last_us, ((const struct link *)slot->value)->contact_us);
+	return last_us;
+}
+
 void link_give_up(struct link *l, const char *reason)
 {
 	fence(l, reason);

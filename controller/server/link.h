@@ -61,3 +61,4 @@ bool links_applied(struct node *, int64_t end, int32_t but);
  * ago. */
 void links_await(struct node *, struct arena *, const struct ctl_cmd *, struct ctl_cmd *out);
 void links_check_shutdowns(struct node *);
+int64_t links_find_last_contact_us(struct node *); /* with any broker; 0: there is none */

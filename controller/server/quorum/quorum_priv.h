@@ -46,6 +46,7 @@ struct visitor {                         /* who dialled this controller */
 	struct rpc *rpc;
 	struct hello hello;
 	int64_t heard_us;
+	int64_t relaying_since_us, relayed_us; /* first and last of a run of relayed pulses */
 };
 struct held {                            /* waits until what it promises is on disk */
 	struct list in_quorum;
