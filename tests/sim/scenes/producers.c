@@ -158,7 +158,27 @@ static void the_only_replica_waits_for_nobody(struct stage *s)
 	expect_everywhere(s, "M1 M2");
 }
 
+static void a_deposed_leader_gives_no_fatal_error(struct stage *s)
+{
+	int next;
+
+	open_stage(s, &(struct staging){ .session_ms = 9000 });
+	acked_as(s, "M1", 0);
+	pass_ms(s, 2000);
+	hold(s, METADATA, C, X);
+	pause_node(s, X);
+	next = wait_new_leader(s, X);
+	acked_as_by(s, "M2", 1, next);
+	resume_node(s, X);
+	pass_ms(s, 50);
+	refused_as_by(s, "M3", 2, KERR_LEADER_NOT_AVAILABLE, X);
+	acked_as_by(s, "M3", 2, next);
+	let_go(s);
+	expect_everywhere(s, "M1 M2 M3");
+}
+
 const struct scene producer_scenes[] = {
+	{ "a_deposed_leader_gives_no_fatal_error", a_deposed_leader_gives_no_fatal_error },
 	{ "a_new_replica_knows_who_wrote_what_is_deleted",
 	  a_new_replica_knows_who_wrote_what_is_deleted },
 	{ "a_replica_far_behind_learns_who_wrote_what_it_missed",
