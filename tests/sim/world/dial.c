@@ -68,8 +68,9 @@ struct conn *sim_dial(struct env *env, const struct peer_addr *addr, const struc
 	c->on = on;
 	c->arg = arg;
 	c->remote = *addr;
-	c->dialled_us = w->now_us;
-	world_at(w, w->now_us + (to ? route_us(w, c->machine->id, to->id) : 1), on_syn, c, NULL);
+	c->dialled_us = w->now_us + net_get_lookup_us(c->machine);
+	world_at(w, c->dialled_us + (to ? route_us(w, c->machine->id, to->id) : 1), on_syn, c,
+		 NULL);
 	return c;
 }
 

@@ -39,12 +39,30 @@ struct machine *conn_far(const struct conn *c)
 	return c->peer ? c->peer->machine : machine_named(c->machine->world, c->remote.host);
 }
 
+static struct slow_net slow;
+
+void net_degrade(struct world *w, struct slow_net how)
+{
+	slow = how;
+	for (int a = 0; a < how.n_machines; a++)
+		for (int b = 0; b < how.n_machines; b++)
+			w->route[a][b].latency_us = how.round_trip_us / 2;
+}
+
+int64_t net_get_lookup_us(const struct machine *m)
+{
+	return m->id < slow.n_machines ? slow.lookup_us : 0;
+}
+
 int64_t route_us(struct world *w, int from, int to)
 {
 	const struct route *r = &w->route[from][to];
 
 	if (from == to)
 		return 1 + (int64_t)world_chance(w, STREAM_NET, 20);
+	if (i32_max(from, to) < slow.n_machines &&
+	    world_odds(w, STREAM_NET, slow.loss_percent, 100))
+		return r->latency_us + slow.round_trip_us + RETRANSMIT_US;
 	return i64_max(r->latency_us +
 			       (int64_t)world_chance(w, STREAM_NET, (uint64_t)r->jitter_us + 1),
 		       r->clog_until_us - w->now_us);
@@ -111,6 +129,7 @@ void net_end(struct machine *m, bool is_silent)
 
 void net_free(struct world *w)
 {
+	slow = (struct slow_net){ 0 };
 	LIST_FOR (c, &w->conns, struct conn, in_world) {
 		if (c->state != CONN_CLOSED)
 			conn_detach(c);

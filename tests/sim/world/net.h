@@ -1,4 +1,4 @@
-/* net.h - the conns of the simulated network; for net*.c, dial.c and scene_hold.c only.
+/* net.h - the conns of the simulated network; for net*.c, dial.c and scenes about it.
  *
  * A conn is one end of a stream.  Frames travel as packets with times of arrival that never pass
  * each other; at most WINDOW bytes are on their way or unread, the rest waits at the sender.  A
@@ -11,6 +11,7 @@
 #define GIVE_UP_US 15000000
 #define KEEPALIVE_US 60000000
 #define DIAL_US 10000000
+#define RETRANSMIT_US 200000 /* beyond a round trip */
 #define SYN_US 1000000
 
 struct packet {
@@ -53,7 +54,15 @@ struct listener {
 	void *arg;
 };
 
+struct slow_net {
+	int n_machines; /* it connects the first so many */
+	int64_t round_trip_us, lookup_us;
+	uint32_t loss_percent; /* a lost packet arrives after TCP's retransmission timeout */
+};
+
 /* net.c */
+void net_degrade(struct world *, struct slow_net); /* until net_free */
+int64_t net_get_lookup_us(const struct machine *);
 struct conn *conn_new(struct actor *, enum conn_state);
 int64_t route_us(struct world *, int from, int to); /* a packet's time on the way */
 void conn_fail(void *conn, void *why);              /* happen: down() and gone */
