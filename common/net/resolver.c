@@ -63,7 +63,7 @@ static bool is_in_progress(const struct resolver *r, const struct name_request *
 	return false;
 }
 
-static void post_result(struct lookup_thread *t, const struct resolved *found)
+static void post_result(struct lookup_thread *t, const struct name_result *found)
 {
 	LIST_FOR (q, &t->resolver->requests, struct name_request, node)
 		if (serves_request(t, q)) {
@@ -87,7 +87,7 @@ static void *run_lookups(void *arg)
 {
 	struct lookup_thread *t = arg;
 	struct resolver *r = t->resolver;
-	struct resolved found = { .n = 0 };
+	struct name_result found = { .n = 0 };
 
 	pthread_setname_np(pthread_self(), "resolver");
 	pthread_mutex_lock(&r->lock);

@@ -8,7 +8,7 @@
 
 #define RESOLVER_THREADS_MAX 32
 
-struct resolved {
+struct name_result {
 	struct sockaddr_storage v[ADDRS_MAX];
 	socklen_t len[ADDRS_MAX];
 	int n;
@@ -17,7 +17,7 @@ struct name_request {
 	struct peer_addr addr;
 	struct env *home;
 	struct mail done; /* posted to `home` when `found` is set */
-	struct resolved found;
+	struct name_result found;
 	struct list node; /* the resolver's */
 };
 
