@@ -158,6 +158,15 @@ static void check_replica(struct cluster *c, int broker, struct sim_topic *t, in
 		check_rewriting(&s);
 }
 
+/* As is_fetched_anew, but the disk failed when the old segments had just been removed. */
+static bool has_failed_to_begin_anew(const struct partition *p)
+{
+	const struct replica *r = &p->replica;
+
+	return p->conf.is_compacted && p->log && plog_failed(p->log) && plog_bytes(p->log) == 0 &&
+	       !(r->isr & replica_mask_of(r, &r->self, 1));
+}
+
 /* 27: a replica that was open in this life goes with its topic, or to another broker. */
 static void check_absence(struct spot *s)
 {
@@ -184,6 +193,8 @@ static void check_absence(struct spot *s)
 		s->truth->lag_epoch = v->leader_epoch;
 	}
 	if (s->p && s->p->state != PARTITION_OPENING) {
+		if (!v->is_harmed && has_failed_to_begin_anew(s->p))
+			v->high_watermark = 0;
 		v->is_harmed = true;
 		return;
 	}
