@@ -45,7 +45,7 @@ FLAGS_release   = -O2 $(HARDEN)
 FLAGS_debug     = -Og
 FLAGS_asan      = -O1 $(SAN_address)
 FLAGS_ubsan     = -O1 $(SAN_undefined)
-# The tables for UBSan's messages double the cost of starting a program, and tests start tens of
+# The tables for UBSan's messages are 40 % of the cost of a start, and tests start tens of
 # thousands.  So this build traps, and reports only the stack; BUILD=ubsan also names the fault.
 FLAGS_asanubsan = -O1 $(SAN_address) $(SAN_undefined) -fsanitize-undefined-trap-on-error
 FLAGS_tsan      = -O0 -fsanitize=thread
