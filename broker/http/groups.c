@@ -76,7 +76,7 @@ static void keep(struct req *q)
 		return;
 	buf_put(g->packed);
 	g->packed = job_text_copy(g->env->bufs, out->payload.at, out->payload.n);
-	g->job = (struct job){ .work = write_samples, .done = written, .is_patient = true };
+	g->job = (struct job){ .work = write_samples, .done = written, .priority = JOB_BACKGROUND };
 	env_submit(g->env, &g->job);
 }
 

@@ -296,7 +296,7 @@ static void open_tick(void *arg)
 	} else {
 		j->state = OPEN_WORKS;
 		j->is_namesake = is_in_checkpoints(j) || was_dropped_lately(p->shard);
-		env_submit(p->shard->env, &j->job);
+		partition_submit(p, &j->job);
 	}
 }
 

@@ -42,6 +42,7 @@ const char *err_text(enum err e)
 	case ERR_LOCKED: return "in use by another process";
 	case ERR_IS_DIR: return "is a directory, not a file";
 	case ERR_NOT_DIR: return "is a file, not a directory";
+	case ERR_PENDING: return "waiting for the disk";
 	}
 	UNREACHABLE();
 }

@@ -47,6 +47,7 @@ enum err {
 	ERR_LOCKED,      /* another process owns it */
 	ERR_IS_DIR,      /* of a path that somebody typed: a file was wanted */
 	ERR_NOT_DIR,     /* the same, the other way round */
+	ERR_PENDING,     /* it would wait for a disk: nothing was done; retry after a job */
 };
 const char *err_text(enum err);          /* "no space left", for logs and the CLI */
 enum err err_of_errno(int errno_value);  /* ENOSPC -> ERR_NOSPACE, ..., otherwise ERR_IO */

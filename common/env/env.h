@@ -40,13 +40,26 @@ struct mail {
 
 /* ---- jobs: work that may block ------------------------------------------------------------- */
 
+/* A process numbers its disks from 1.  Each has its own threads (common/net/iopool.h). */
+#define DISK_NONE 0
+#define DISKS_MAX 16
+
+enum job_priority {
+	JOB_URGENT,     /* syncs, and other work that writes wait for */
+	JOB_READ,       /* reads of cold data for a request */
+	JOB_BACKGROUND, /* no request waits for it; its threads have a low CPU priority */
+};
+#define JOB_PRIORITIES 3
+
 /* work() runs on some thread of the io pool (in the simulator: later) and may make file calls;
  * done() then runs on the submitting actor's thread.  The job is the submitter's memory. */
 struct job {
 	struct mail mail; /* used by the pool for the way back */
 	struct job *next;
 	struct env *home;
-	bool is_patient; /* long work that may wait for all else: a thread of low priority */
+	int disk; /* that work() uses */
+	enum job_priority priority;
+	int64_t bytes; /* JOB_READ: about how many it reads */
 	void (*work)(struct job *);
 	void (*done)(struct job *);
 };
@@ -99,6 +112,9 @@ struct files_ops {
 	enum err (*writev)(struct file *, const struct file_iov *, int n, int64_t at);
 	/* *got < n means the end of the file. */
 	enum err (*read)(struct file *, void *to, size_t n, int64_t at, size_t *got);
+	/* The same, but ERR_PENDING instead of a wait for the device.  Call it through
+	 * file_read_cached; NULL: reads never wait. */
+	enum err (*read_cached)(struct file *, void *to, size_t n, int64_t at, size_t *got);
 	enum err (*size)(struct file *, int64_t *bytes);
 	enum err (*truncate)(struct file *, int64_t bytes);
 	/* Room on the device for n bytes from `at` on, which do not count as the file's; truncate
@@ -129,10 +145,9 @@ struct files_ops {
 			 void (*each)(void *arg, const struct file_name *), void *arg);
 	enum err (*space)(struct env *, const char *path, int64_t *free_bytes,
 			  int64_t *total_bytes);
-	/* Hint that [at, at+n) will be read soon; called from a job. */
+	/* Loads the range into the page cache; from a job. */
 	void (*warm)(struct file *, int64_t at, int64_t n);
-	/* May the range be read without waiting for the device?  A guess, and cheap: on the actor's
-	 * thread.  NULL: always. */
+	/* Is all of the range in the page cache?  It neither waits nor loads a page.  NULL: yes. */
 	bool (*is_warm)(struct file *, int64_t at, int64_t n);
 	/* Which run of the kernel this is: what was written is there until the next, synced or not.
 	 * Zero, or NULL: unknown. */
@@ -144,6 +159,10 @@ struct files_ops {
 };
 struct file *file_get(struct file *);
 void file_put(struct file *); /* any thread; NULL is fine */
+static inline enum err file_read_cached(struct file *f, void *to, size_t n, int64_t at, size_t *got)
+{
+	return (f->ops->read_cached ? f->ops->read_cached : f->ops->read)(f, to, n, at, got);
+}
 /* A file to write from its beginning: a new one, or one without bytes.  ERR_IO: it has some, which
  * nobody here knows of, and they stay. */
 must_check enum err file_begin(struct env *, const char *path, struct file **out);

@@ -172,6 +172,23 @@ static enum err posix_read(struct file *f, void *to, size_t n, int64_t at, size_
 	return ERR_OK;
 }
 
+static enum err posix_read_cached(struct file *f, void *to, size_t n, int64_t at, size_t *got)
+{
+	for (*got = 0; *got < n;) {
+		struct iovec iov = { (char *)to + *got, n - *got };
+		ssize_t r = preadv2(f->fd, &iov, 1, at + (int64_t)*got, RWF_NOWAIT);
+
+		if (r < 0 && errno == EAGAIN)
+			return ERR_PENDING;
+		if (r < 0)
+			return posix_read(f, to, n, at, got);
+		if (r == 0)
+			break;
+		*got += (size_t)r;
+	}
+	return ERR_OK;
+}
+
 static enum err posix_size(struct file *f, int64_t *bytes)
 {
 	struct stat st;
@@ -554,6 +571,7 @@ const struct files_ops files_posix = {
 	.close = posix_close,
 	.writev = posix_writev,
 	.read = posix_read,
+	.read_cached = posix_read_cached,
 	.size = posix_size,
 	.truncate = posix_truncate,
 	.reserve = posix_reserve,

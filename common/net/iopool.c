@@ -1,138 +1,253 @@
-/* iopool.c - a FIFO of jobs under one mutex, and a few threads that take from it.
- *
- * A lock, not a mailbox: a job costs microseconds at the least, the lock 40 ns, and several threads
- * take. n_busy and `idle` exist for iopool_settle, which the end of a process needs to know that no
- * done() is still to come. */
+/* iopool.c - see iopool.h.  One mutex guards all queues: a job costs microseconds, the lock 40 ns. */
 #include "common/net/iopool.h"
 #include <pthread.h>
 #include <sys/resource.h>
 
-#define PATIENT_MAX 8
-#define PATIENT_NICE 15
-#define HANDS_MAX 64
-#define FILES_PER_HAND 64 /* of the process's limit; a job opens four at most */
+#define BACKGROUND_NICE 15
+#define EXTRA_THREADS_MAX 64
+#define FILES_PER_EXTRA_THREAD 64 /* of the process's limit; a job opens four at most */
 
 struct queue {
+	struct iopool *pool;
+	int disk;
+	enum job_priority priority;
 	pthread_cond_t work;
 	struct job *first, **last;
-	int n_idle; /* threads that wait for work */
+	int n_queued, n_running, n_threads;
+	int64_t running_bytes;
 };
 struct iopool {
 	pthread_mutex_t lock;
 	pthread_cond_t idle;
-	struct queue prompt, patient;
-	int n_threads, n_patient, n_busy;
-	bool stop;
-	pthread_t patients[PATIENT_MAX]; /* started when they are needed */
-	pthread_t threads[];
+	struct queue queues[DISKS_MAX + 1][JOB_PRIORITIES];
+	int queue_threads_max;
+	int n_jobs; /* queued or running */
+	bool is_stopping;
+	pthread_t *threads;
+	int n_threads;
 };
 
-static void *prompt_main(void *arg);
-static void *patient_main(void *arg);
-static void *hand_main(void *arg);
-static void take_jobs(struct iopool *, struct queue *);
-static void run(struct job *);
-static void job_done(struct mail *);
-
-static void queue_init(struct queue *q)
+static struct queue *get_general_queue(struct iopool *p)
 {
-	pthread_cond_init(&q->work, NULL);
-	q->last = &q->first;
+	return &p->queues[DISK_NONE][JOB_URGENT];
 }
+
+/* ---- the threads; all of this runs under the lock, except for run_job ------------------------ */
+
+static bool must_yield(const struct queue *q)
+{
+	for (int higher = 0; q->disk != DISK_NONE && higher < (int)q->priority; higher++)
+		if (q->pool->queues[q->disk][higher].n_running > 0)
+			return true;
+	return false;
+}
+
+static bool may_start_job(const struct queue *q)
+{
+	if (!q->first)
+		return false;
+	if (q->priority == JOB_URGENT || q->n_running == 0)
+		return true;
+	if (q->priority == JOB_BACKGROUND)
+		return q->n_running < IOPOOL_BACKGROUND_JOBS_YIELDING || !must_yield(q);
+	return q->running_bytes + q->first->bytes <=
+	       (must_yield(q) ? IOPOOL_READ_BYTES_YIELDING : IOPOOL_READ_BYTES);
+}
+
+static void wake_thread(struct queue *q)
+{
+	if (may_start_job(q))
+		pthread_cond_signal(&q->work);
+}
+
+static void finish_job(struct mail *m)
+{
+	struct job *j = CONTAINER_OF(m, struct job, mail);
+
+	j->done(j);
+}
+
+static void run_job(struct job *j)
+{
+	bool is_awaited = j->done != NULL;
+
+	j->work(j);
+	if (!is_awaited)
+		return; /* iopool_work_all */
+	j->mail.fn = finish_job;
+	env_post(j->home, &j->mail); /* from here on the job is the submitter's again */
+}
+
+static void run_first_job(struct queue *q)
+{
+	struct iopool *p = q->pool;
+	struct job *j = q->first;
+	int64_t bytes = j->bytes;
+
+	q->first = j->next;
+	if (!q->first)
+		q->last = &q->first;
+	q->n_queued--;
+	q->n_running++;
+	q->running_bytes += bytes;
+	wake_thread(q); /* the end of one large job may have made room for several */
+	pthread_mutex_unlock(&p->lock);
+	run_job(j);
+	pthread_mutex_lock(&p->lock);
+	q->n_running--;
+	q->running_bytes -= bytes;
+	for (int lower = (int)q->priority + 1; lower < JOB_PRIORITIES; lower++)
+		wake_thread(&p->queues[q->disk][lower]);
+	if (--p->n_jobs == 0)
+		pthread_cond_broadcast(&p->idle);
+}
+
+static void *serve_queue(void *arg)
+{
+	static const char *const names[JOB_PRIORITIES] = { "io", "io-read", "io-patient" };
+	struct queue *q = arg;
+
+	pthread_setname_np(pthread_self(), names[q->priority]);
+	if (q->priority == JOB_BACKGROUND) /* on Linux this affects only the calling thread */
+		(void)setpriority(PRIO_PROCESS, 0, BACKGROUND_NICE);
+	pthread_mutex_lock(&q->pool->lock);
+	while (!q->pool->is_stopping) {
+		if (may_start_job(q))
+			run_first_job(q);
+		else
+			pthread_cond_wait(&q->work, &q->pool->lock);
+	}
+	pthread_mutex_unlock(&q->pool->lock);
+	return NULL;
+}
+
+static void *drain_queue(void *arg)
+{
+	struct queue *q = arg;
+
+	pthread_setname_np(pthread_self(), "io");
+	pthread_mutex_lock(&q->pool->lock);
+	while (q->first)
+		run_first_job(q);
+	pthread_mutex_unlock(&q->pool->lock);
+	return NULL;
+}
+
+static enum err add_thread(struct queue *q)
+{
+	struct iopool *p = q->pool;
+	int code;
+
+	p->threads = mem_grow(p->threads, (size_t)(p->n_threads + 1) * sizeof(*p->threads));
+	if ((code = pthread_create(&p->threads[p->n_threads], NULL, serve_queue, q)))
+		return err_of_errno(code);
+	p->n_threads++;
+	q->n_threads++;
+	return ERR_OK;
+}
+
+/* A process at its limit of threads falls back on the general queue, which always has one. */
+static struct queue *choose_queue(struct iopool *p, const struct job *j)
+{
+	struct queue *q = &p->queues[j->disk][j->priority];
+	int n_max = j->priority == JOB_BACKGROUND ? IOPOOL_BACKGROUND_JOBS : p->queue_threads_max;
+
+	if (q->n_threads <= q->n_queued + q->n_running && q->n_threads < n_max)
+		(void)add_thread(q);
+	return q->n_threads > 0 ? q : get_general_queue(p);
+}
+
+/* ---- the pool -------------------------------------------------------------------------------- */
 
 enum err iopool_new(int n_threads, struct iopool **out)
 {
+	struct iopool *p = mem_alloc(sizeof(*p));
+	enum err e;
+
 	ASSERT(n_threads > 0);
-	struct iopool *p = mem_alloc(sizeof(*p) + (size_t)n_threads * sizeof(pthread_t));
+	p->queue_threads_max = n_threads;
 	pthread_mutex_init(&p->lock, NULL);
 	pthread_cond_init(&p->idle, NULL);
-	queue_init(&p->prompt);
-	queue_init(&p->patient);
-	for (; p->n_threads < n_threads; p->n_threads++) {
-		int code = pthread_create(&p->threads[p->n_threads], NULL, prompt_main, p);
-		if (code) {
-			iopool_free(p);
-			return err_of_errno(code);
+	for (int disk = 0; disk <= DISKS_MAX; disk++)
+		for (enum job_priority i = JOB_URGENT; i <= JOB_BACKGROUND; i++) {
+			struct queue *q = &p->queues[disk][i];
+
+			*q = (struct queue){ .pool = p, .disk = disk, .priority = i };
+			q->last = &q->first;
+			pthread_cond_init(&q->work, NULL);
 		}
-	}
-	*out = p;
-	return ERR_OK;
+	if ((e = add_thread(get_general_queue(p))))
+		iopool_free(p);
+	else
+		*out = p;
+	return e;
+}
+
+static void visit_conditions(struct iopool *p, int (*fn)(pthread_cond_t *))
+{
+	for (int disk = 0; disk <= DISKS_MAX; disk++)
+		for (int i = 0; i < JOB_PRIORITIES; i++)
+			fn(&p->queues[disk][i].work);
 }
 
 void iopool_free(struct iopool *p)
 {
 	if (!p)
 		return;
+	iopool_settle(p);
 	pthread_mutex_lock(&p->lock);
-	p->stop = true;
-	pthread_cond_broadcast(&p->prompt.work);
-	pthread_cond_broadcast(&p->patient.work);
+	p->is_stopping = true;
+	visit_conditions(p, pthread_cond_broadcast);
 	pthread_mutex_unlock(&p->lock);
 	for (int i = 0; i < p->n_threads; i++)
 		pthread_join(p->threads[i], NULL);
-	for (int i = 0; i < p->n_patient; i++)
-		pthread_join(p->patients[i], NULL);
-	ASSERT(!p->prompt.first && !p->patient.first);
-	pthread_cond_destroy(&p->prompt.work);
-	pthread_cond_destroy(&p->patient.work);
+	visit_conditions(p, pthread_cond_destroy);
 	pthread_cond_destroy(&p->idle);
 	pthread_mutex_destroy(&p->lock);
+	mem_free(p->threads);
 	mem_free(p);
 }
 
-/* Another thread for patient jobs, if all that there are have something to do.  Without any the
- * others do it. */
-static struct queue *queue_for(struct iopool *p, const struct job *j)
-{
-	if (!j->is_patient)
-		return &p->prompt;
-	if (p->patient.n_idle == 0 && p->n_patient < PATIENT_MAX &&
-	    pthread_create(&p->patients[p->n_patient], NULL, patient_main, p) == 0)
-		p->n_patient++;
-	return p->n_patient > 0 ? &p->patient : &p->prompt;
-}
-
-/* No bound here: each submitter has a fixed number of jobs, see iopool.h. */
 void iopool_submit(struct iopool *p, struct env *home, struct job *j)
 {
 	struct queue *q;
 
+	ASSERT(j->disk >= DISK_NONE && j->disk <= DISKS_MAX);
 	j->home = home;
 	j->next = NULL;
 	pthread_mutex_lock(&p->lock);
-	ASSERT(!p->stop);
-	q = queue_for(p, j);
+	ASSERT(!p->is_stopping);
+	q = choose_queue(p, j);
 	*q->last = j;
 	q->last = &j->next;
-	pthread_cond_signal(&q->work);
+	q->n_queued++;
+	p->n_jobs++;
+	wake_thread(q);
 	pthread_mutex_unlock(&p->lock);
 }
 
 void iopool_settle(struct iopool *p)
 {
 	pthread_mutex_lock(&p->lock);
-	while (p->prompt.first || p->patient.first || p->n_busy > 0)
+	while (p->n_jobs > 0)
 		pthread_cond_wait(&p->idle, &p->lock);
 	pthread_mutex_unlock(&p->lock);
 }
 
 /* How many threads may work at once without running out of descriptors. */
-static int hands_allowed(void)
+static int count_allowed_threads(void)
 {
 	struct rlimit r;
+	rlim_t n = getrlimit(RLIMIT_NOFILE, &r) == 0 ? r.rlim_cur / FILES_PER_EXTRA_THREAD : 0;
 
-	if (getrlimit(RLIMIT_NOFILE, &r) != 0)
-		return 0;
-	return r.rlim_cur / FILES_PER_HAND < HANDS_MAX ? (int)(r.rlim_cur / FILES_PER_HAND)
-						       : HANDS_MAX;
+	return n < EXTRA_THREADS_MAX ? (int)n : EXTRA_THREADS_MAX;
 }
 
-/* These jobs wait for syncs, and a device serves many of those with one flush: more threads lend a
- * hand.  One that cannot be started is not missed. */
+/* These jobs wait for syncs, and a device serves many of those with one flush. */
 void iopool_work_all(struct iopool *p, struct env *home, struct job *first)
 {
-	pthread_t hands[HANDS_MAX];
-	int n_jobs = 0, n_hands = 0, n_wanted;
+	pthread_t extra[EXTRA_THREADS_MAX];
+	int n_jobs = 0, n_extra = 0, n_wanted;
 
 	for (; first; n_jobs++) {
 		struct job *j = first;
@@ -141,91 +256,11 @@ void iopool_work_all(struct iopool *p, struct env *home, struct job *first)
 		first = j->next;
 		iopool_submit(p, home, j);
 	}
-	n_wanted = i32_min(n_jobs, hands_allowed()) - p->n_threads;
-	while (n_hands < n_wanted && pthread_create(&hands[n_hands], NULL, hand_main, p) == 0)
-		n_hands++;
-	while (n_hands > 0)
-		pthread_join(hands[--n_hands], NULL);
+	n_wanted = i32_min(n_jobs, count_allowed_threads()) - p->queue_threads_max;
+	while (n_extra < n_wanted &&
+	       pthread_create(&extra[n_extra], NULL, drain_queue, get_general_queue(p)) == 0)
+		n_extra++;
+	while (n_extra > 0)
+		pthread_join(extra[--n_extra], NULL);
 	iopool_settle(p);
-}
-
-/* With the lock, which it lets go meanwhile. */
-static void run_first(struct iopool *p, struct queue *q)
-{
-	struct job *j = q->first;
-
-	q->first = j->next;
-	if (!q->first)
-		q->last = &q->first;
-	p->n_busy++;
-	pthread_mutex_unlock(&p->lock);
-	run(j);
-	pthread_mutex_lock(&p->lock);
-	if (--p->n_busy == 0 && !p->prompt.first && !p->patient.first)
-		pthread_cond_broadcast(&p->idle);
-}
-
-static void *hand_main(void *arg)
-{
-	struct iopool *p = arg;
-
-	pthread_setname_np(pthread_self(), "io");
-	pthread_mutex_lock(&p->lock);
-	while (p->prompt.first)
-		run_first(p, &p->prompt);
-	pthread_mutex_unlock(&p->lock);
-	return NULL;
-}
-
-static void *prompt_main(void *arg)
-{
-	struct iopool *p = arg;
-
-	pthread_setname_np(pthread_self(), "io");
-	take_jobs(p, &p->prompt);
-	return NULL;
-}
-
-/* On Linux a priority is a thread's own; without it the work is done all the same. */
-static void *patient_main(void *arg)
-{
-	struct iopool *p = arg;
-
-	pthread_setname_np(pthread_self(), "io-patient");
-	(void)setpriority(PRIO_PROCESS, 0, PATIENT_NICE);
-	take_jobs(p, &p->patient);
-	return NULL;
-}
-
-/* Leaves only when told to stop and the queue is empty: every submitted job runs. */
-static void take_jobs(struct iopool *p, struct queue *q)
-{
-	pthread_mutex_lock(&p->lock);
-	while (q->first || !p->stop) {
-		if (q->first) {
-			run_first(p, q);
-		} else {
-			q->n_idle++;
-			pthread_cond_wait(&q->work, &p->lock);
-			q->n_idle--;
-		}
-	}
-	pthread_mutex_unlock(&p->lock);
-}
-
-static void run(struct job *j)
-{
-	bool is_awaited = j->done != NULL;
-
-	j->work(j);
-	if (!is_awaited)
-		return; /* iopool_work_all */
-	j->mail.fn = job_done;
-	env_post(j->home, &j->mail); /* from here on the job is the submitter's again */
-}
-
-static void job_done(struct mail *m)
-{
-	struct job *j = CONTAINER_OF(m, struct job, mail);
-	j->done(j);
 }

@@ -211,7 +211,9 @@ static void tell(struct req *q, void *arg)
 	w->rules = (struct lag_rules){ .now_ms = env_wall_ms(q->shard->env),
 				       .stuck_ms = q->shard->broker->conf->group_stuck_ms };
 	w->rules.has_transactions = api_topic(q, TXN_TOPIC, (struct uuid){ { 0 } }) != NULL;
-	w->job = (struct job){ .work = judge, .done = judged, .is_patient = !q->client };
+	w->job = (struct job){ .work = judge,
+			       .done = judged,
+			       .priority = q->client ? JOB_URGENT : JOB_BACKGROUND };
 	if (w->list.n_rows >= JOB_ROWS_MIN && !q->shard->clients->is_stopping) {
 		env_submit(q->shard->env, &w->job);
 		return;

@@ -47,7 +47,7 @@ static void start_job(struct dir_journal *d, struct shard *s, void (*work)(struc
 	if (atomic_exchange(&d->is_busy, true))
 		return;
 	d->shard = s;
-	d->job = (struct job){ .work = work, .done = finish_job };
+	d->job = (struct job){ .disk = dirs_get_disk(d->dir), .work = work, .done = finish_job };
 	env_submit(s->env, &d->job);
 }
 

@@ -161,6 +161,11 @@ void dirs_fill(struct dirs *d, int dir)
 			  F_Z("path", d->v[dir].path));
 }
 
+bool dirs_is_stalled(const struct dirs *d, int dir)
+{
+	return dir >= 0 && atomic_load(&d->v[dir].is_stalled);
+}
+
 bool dirs_is_full(const struct dirs *d, int dir)
 {
 	return atomic_load(&d->v[dir].is_full);

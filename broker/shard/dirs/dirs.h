@@ -44,6 +44,7 @@ struct dir {
 	bool has_old_journal;   /* a full disk kept the start from replaying or removing it */
 	struct dir_journal *journal; /* dir_journal.h */
 	_Atomic bool offline;
+	_Atomic bool is_stalled;      /* its disk hangs: a shard must not write to it */
 	_Atomic bool is_unsettled;    /* the next start must scan: a log was left half way */
 	_Atomic bool is_full;         /* space.h */
 	_Atomic bool has_clean_marker; /* a full disk kept it: no log may change until it is gone */
@@ -75,6 +76,13 @@ struct dirs {
 	_Atomic bool names[DIRS_NAMES];         /* taken, by their hash */
 };
 
+_Static_assert(BROKER_DIRS_MAX <= DISKS_MAX, "each log directory has its own threads");
+/* For struct job; directory -1 gives DISK_NONE. */
+static inline int dirs_get_disk(int dir)
+{
+	return dir + 1;
+}
+
 must_check enum err dirs_open(struct env *, const struct broker_conf *, struct dirs **, char *why,
 			      size_t why_cap);
 void dirs_free(struct dirs *);
@@ -91,6 +99,7 @@ bool dirs_had(const struct dirs *, struct str name); /* records, says a checkpoi
 #define DIRS_NAME_AGAIN_MS 2
 must_check bool dirs_name_take(struct dirs *, const char *name);
 void dirs_name_give(struct dirs *, const char *name);
+bool dirs_is_stalled(const struct dirs *, int dir); /* any thread */
 bool dirs_any_offline(const struct dirs *);
 /* A new one, for a replica that gets another directory. */
 struct placement dirs_placement(struct dirs *);

@@ -148,7 +148,9 @@ static struct removal *removal_new(struct shard *s, int dir, struct uuid topic_i
 	list_init(&r->queued);
 	timer_init(&r->timer, delay_over, r);
 	/* Thousands come at once, and take seconds: flushes must not wait behind them. */
-	r->job = (struct job){ .work = remove_work, .done = remove_done, .is_patient = true };
+	r->job = (struct job){ .work = remove_work,
+			       .done = remove_done,
+			       .priority = JOB_BACKGROUND };
 	return r;
 }
 

@@ -95,7 +95,7 @@ static void submit_sync(struct partition *p, int64_t start)
 	p->durable_start.marking = start;
 	p->durable_start.is_marking = true;
 	p->n_jobs++;
-	env_submit(p->shard->env, &j->job);
+	partition_submit(p, &j->job);
 }
 
 /* The name changes on the shard, so that it cannot overtake a truncation. */

@@ -114,7 +114,7 @@ static struct flush_job *submit_flush(struct partition *p)
 				 .p = p,
 				 .flush = flush };
 	p->n_jobs++;
-	env_submit(p->shard->env, &j->job);
+	partition_submit(p, &j->job);
 	return j;
 }
 
@@ -362,7 +362,7 @@ static void start_piece(struct partition *p)
 	j->job = (struct job){ .work = piece_work, .done = piece_done };
 	j->p = p;
 	p->n_jobs++;
-	env_submit(p->shard->env, &j->job);
+	partition_submit(p, &j->job);
 }
 
 static void piece_work(struct job *job)

@@ -20,6 +20,7 @@ struct partition_listener {
 	void (*range_changed)(struct partition *); /* after a truncation, or a new log start */
 	void (*flushed)(struct partition *);
 	void (*start_saved)(struct partition *); /* durable_start.h */
+	void (*stalled)(struct partition *); /* its disk hangs: fail the requests that wait for it */
 	void (*failed)(struct partition *, enum kerr); /* it is offline until a restart */
 	void (*closed)(struct partition *, enum kerr); /* it is dropped, or its shard stops */
 	void (*dropped)(struct partition *);           /* after `closed`; jobs may still hold it */

@@ -129,6 +129,12 @@ void partition_path(const struct partition *p, char out[PARTITION_PATH_MAX])
 		 p->dir_name);
 }
 
+void partition_submit(struct partition *p, struct job *j)
+{
+	j->disk = dirs_get_disk(p->dir);
+	env_submit(p->shard->env, j);
+}
+
 /* The last job that comes back lets a dropped partition go. */
 void partition_job_back(struct partition *p)
 {

@@ -183,6 +183,7 @@ must_check enum err partition_restart(struct partition *, int64_t offset);
 void partition_let_go(struct partition *, enum kerr);
 void partition_start_moved(struct partition *); /* the log's start is a new one */
 void partition_forget(struct partition *); /* no job holds it: its directory goes */
+void partition_submit(struct partition *, struct job *); /* to the threads of its directory */
 void partition_job_back(struct partition *); /* which held it; it may be gone after this */
 /* One finished opening, or was dropped: shard->applied may move. */
 void shard_note_applied(struct shard *);

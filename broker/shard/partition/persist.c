@@ -61,7 +61,7 @@ void persist_epochs(struct partition *p)
 	p->epochs_saving_from = p->epochs.changed_from;
 	p->epochs.changed_from = INT64_MAX;
 	p->n_jobs++;
-	env_submit(p->shard->env, &j->job);
+	partition_submit(p, &j->job);
 }
 
 static void epochs_work(struct job *job)
@@ -109,7 +109,7 @@ static void begin_save(struct partition *p)
 	if (!j)
 		return;
 	j->copy->aborts = aborts_unsaved(p, j->copy->offset, &j->copy->n_aborts);
-	env_submit(p->shard->env, &j->job);
+	partition_submit(p, &j->job);
 }
 
 /* One after the other: two may write the same .txnindex, and the later one has more rows. */

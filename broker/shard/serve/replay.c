@@ -56,8 +56,7 @@ struct replay *replay_start(struct partition *p, int64_t from, int64_t to,
 	codec_buf_init(&r->one, INFLATED_BYTES_MAX);
 	timer_init(&r->more, take_some, r);
 	p->n_jobs++;
-	env_submit(p->shard->env,
-		   &r->job); /* the first slice is empty: nothing is called from here */
+	partition_submit(p, &r->job); /* the first slice is empty: nothing is called from here */
 	return r;
 }
 
@@ -84,7 +83,7 @@ static void go_on(struct replay *r)
 		r->bytes = mem_alloc((size_t)r->span.n);
 		r->cap = r->span.n;
 	}
-	env_submit(r->p->shard->env, &r->job);
+	partition_submit(r->p, &r->job);
 }
 
 /* ---- the job --------------------------------------------------------------------------------- */

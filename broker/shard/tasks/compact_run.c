@@ -129,8 +129,8 @@ static struct compact_producer *producers_of(const struct partition *p, int32_t 
 
 static void submit(struct compact_run *r, void (*work)(struct job *), void (*done)(struct job *))
 {
-	r->job = (struct job){ .is_patient = true, .work = work, .done = done };
-	env_submit(r->p->shard->env, &r->job);
+	r->job = (struct job){ .priority = JOB_BACKGROUND, .work = work, .done = done };
+	partition_submit(r->p, &r->job);
 }
 
 static int64_t rate_of(const struct shard *s)

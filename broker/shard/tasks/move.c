@@ -210,7 +210,7 @@ static void submit(struct move *m, void (*work)(struct job *), void (*done)(stru
 	m->err = ERR_OK;
 	m->job = (struct job){ .work = work, .done = done };
 	m->p->n_jobs++;
-	env_submit(m->p->shard->env, &m->job);
+	partition_submit(m->p, &m->job);
 }
 
 /* False: the move is over, and with it perhaps the partition. */

@@ -64,7 +64,7 @@ static void apply_retention(struct partition *p)
 				 .now_ms = trash_is_urgent(p->shard->broker, p->dir) ? INT64_MAX
 										     : now_ms };
 	p->n_jobs++;
-	env_submit(p->shard->env, &j->job);
+	partition_submit(p, &j->job);
 }
 
 /* Without their records a snapshot is all that a restart knows producers by.  A full disk must not

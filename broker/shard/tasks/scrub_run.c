@@ -111,9 +111,9 @@ static bool next_segment(struct scrub_run *r)
 
 static void submit(struct scrub_run *r, void (*work)(struct job *))
 {
-	r->job = (struct job){ .is_patient = true, .work = work, .done = slice_done };
+	r->job = (struct job){ .priority = JOB_BACKGROUND, .work = work, .done = slice_done };
 	r->is_busy = true;
-	env_submit(r->p->shard->env, &r->job);
+	partition_submit(r->p, &r->job);
 }
 
 /* The option may have been switched off meanwhile. */
@@ -420,9 +420,9 @@ static void segment_over(struct scrub_run *r, bool is_well)
 		put_off(r);
 	if (!r->is_urgent)
 		p->scrubbed.next = r->again_ms > 0 ? r->s->base : r->s->end;
-	r->job = (struct job){ .is_patient = true, .work = clear_work, .done = clear_done };
+	r->job = (struct job){ .priority = JOB_BACKGROUND, .work = clear_work, .done = clear_done };
 	r->is_busy = true;
-	env_submit(p->shard->env, &r->job);
+	partition_submit(p, &r->job);
 }
 
 static void free_work(struct job *job)
@@ -457,9 +457,9 @@ static void end(struct scrub_run *r, int64_t again_ms)
 	r->others = NULL;
 	if (!r->is_urgent)
 		scrubbing_over(p, again_ms);
-	r->job = (struct job){ .is_patient = true, .work = free_work, .done = free_done };
+	r->job = (struct job){ .priority = JOB_BACKGROUND, .work = free_work, .done = free_done };
 	r->is_busy = true;
-	env_submit(p->shard->env, &r->job);
+	partition_submit(p, &r->job);
 }
 
 void scrub_run_stop(struct shard *shard)

@@ -171,7 +171,9 @@ static void start_round(struct balancer *b, struct balancer_round *r, const stru
 	r->tasks = copy_array(a, b->executor.tasks, (size_t)r->n_tasks * sizeof(*r->tasks));
 	load_store_build_model(n, a, &r->agenda.model);
 	r->agenda.model.is_partial = is_partial;
-	r->job = (struct job){ .is_patient = true, .work = plan_round, .done = finish_round };
+	r->job = (struct job){ .priority = JOB_BACKGROUND,
+			       .work = plan_round,
+			       .done = finish_round };
 	b->running = r;
 	env_submit(n->env, &r->job);
 }

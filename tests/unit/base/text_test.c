@@ -173,7 +173,7 @@ TEST(uuids_have_kafkas_text)
 
 TEST(errors_have_words)
 {
-	for (enum err e = ERR_OK; e <= ERR_NOT_DIR; e++)
+	for (enum err e = ERR_OK; e <= ERR_PENDING; e++)
 		EXPECT(strlen(err_text(e)) > 1);
 	EXPECT_EQ(err_of_errno(28), ERR_NOSPACE);
 	EXPECT_EQ(err_of_errno(5), ERR_IO);

@@ -317,7 +317,9 @@ TEST(patient_jobs_keep_nobody_waiting)
 
 	for (int i = 0; i < 40; i++) {
 		v[i] = (struct task){
-			.job = { .is_patient = i < 39, .work = work, .done = done },
+			.job = { .priority = i < 39 ? JOB_BACKGROUND : JOB_URGENT,
+				 .work = work,
+				 .done = done },
 			.done = &n,
 			.expected = 40,
 			.home = pthread_self(),
