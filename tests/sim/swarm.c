@@ -13,6 +13,7 @@
 #include "tests/sim/workload/voters.h"
 #include "tests/sim/workload/txn_client.h"
 
+#define COLD_AFTER_US 2000000 /* in every other seed */
 #define SECOND 1000000
 #define HOUR_MS 3600000
 #define WHY_BYTES 200
@@ -519,6 +520,7 @@ static void come_to_rest(const struct swarm *s, struct cluster *c)
 void swarm_run(const struct swarm *s, const struct schedule *faults, struct cluster *c)
 {
 	c->world->has_copying_disks = full_disks_need_copying(faults);
+	c->world->cache_us = s->seed % 2 ? COLD_AFTER_US : 0;
 	past_write(s, c);
 	add_secrets(s, c);
 	cluster_start_all(c);

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "tests/sim/world/names.h"
+#include "tests/sim/world/disk_cache.h"
 
 #define PARENT_BYTES 1024
 #define RESERVE_LEFT_BYTES (32 << 20)
@@ -205,6 +205,7 @@ void inode_put(struct disk *d, struct inode *i)
 	d->memory -= i->cap + i->n_durable;
 	mem_free(i->at);
 	mem_free(i->durable);
+	mem_free(i->cached_until_us);
 	mem_free(i);
 }
 
@@ -365,6 +366,7 @@ bool disk_copy_out(struct file *f, int64_t at, size_t n, void *to)
 	i = handle_of(f)->inode;
 	if (at + (int64_t)n > i->n || fails(handle_of(f)->disk, DISK_READ, i->device))
 		return false;
+	disk_cache_read_range(handle_of(f)->disk, i, at, (int64_t)n);
 	memcpy(to, i->at + at, n);
 	return true;
 }
@@ -400,6 +402,7 @@ static enum err disk_open(struct env *env, const char *path, unsigned flags, str
 	if (name && !name->inode)
 		return ERR_IO;
 	if (!name) {
+		disk_note_wait(d, "create");
 		if (!has_parent(d, path))
 			return ERR_IO;
 		if (d->bytes >= capacity(d))
@@ -454,6 +457,7 @@ static enum err disk_writev(struct file *f, const struct file_iov *iov, int n, i
 		if (is_full &&
 		    d->fill != FILL_NONE) /* of an overwrite nothing, of an append not all */
 			bytes = at < i->n ? 0 : bytes / 2;
+		disk_cache_write_range(d, i, at, bytes);
 		if (at + bytes > i->n && bytes > 0)
 			resize(d, i, at + bytes);
 		if (bytes > 0)
@@ -476,8 +480,20 @@ static enum err disk_read(struct file *f, void *to, size_t n, int64_t at, size_t
 	if (at >= i->n)
 		return ERR_OK;
 	*got = size_min(n, (size_t)(i->n - at));
+	disk_cache_read_range(handle_of(f)->disk, i, at, (int64_t)*got);
 	memcpy(to, i->at + at, *got);
 	return ERR_OK;
+}
+
+static bool disk_is_warm(struct file *f, int64_t at, int64_t n)
+{
+	return disk_cache_has_range(handle_of(f)->disk, handle_of(f)->inode, at, n);
+}
+
+static enum err disk_read_cached(struct file *f, void *to, size_t n, int64_t at, size_t *got)
+{
+	*got = 0;
+	return disk_is_warm(f, at, (int64_t)n) ? disk_read(f, to, n, at, got) : ERR_PENDING;
 }
 
 static enum err disk_size(struct file *f, int64_t *bytes)
@@ -498,6 +514,7 @@ static enum err disk_truncate(struct file *f, int64_t bytes)
 {
 	struct inode *i = handle_of(f)->inode;
 
+	disk_note_wait(handle_of(f)->disk, "truncate");
 	if (!admit_change(handle_of(f)->disk) || fails(handle_of(f)->disk, DISK_WRITE, i->device))
 		return ERR_IO;
 	if (refuses(handle_of(f)->disk, FILL_COPYING))
@@ -512,6 +529,7 @@ static enum err disk_reserve(struct file *f, int64_t at, int64_t n)
 	struct disk *d = handle_of(f)->disk;
 	struct inode *i = handle_of(f)->inode;
 
+	disk_note_wait(d, "reserve");
 	if (fails(d, DISK_WRITE, i->device))
 		return ERR_IO;
 	if (d->bytes + i64_max(0, at + n - taken(i)) > capacity(d))
@@ -529,6 +547,7 @@ static enum err disk_sync(struct file *f)
 {
 	struct inode *i = handle_of(f)->inode;
 
+	disk_note_wait(handle_of(f)->disk, "sync");
 	if (!admit_change(handle_of(f)->disk))
 		return ERR_IO;
 	if (fails(handle_of(f)->disk, DISK_SYNC, i->device)) {
@@ -560,6 +579,7 @@ static enum err disk_sync_dir(struct env *env, const char *path)
 {
 	struct disk *d = disk_of(env);
 
+	disk_note_wait(d, "sync_dir");
 	if (is_short(d))
 		return ERR_NOFILES;
 	if (!admit_change(d) || fails(d, DISK_SYNC, path))
@@ -570,6 +590,7 @@ static enum err disk_sync_dir(struct env *env, const char *path)
 
 static enum err disk_rename(struct env *env, const char *from, const char *to)
 {
+	disk_note_wait(disk_of(env), "rename");
 	if (!admit_change(disk_of(env)) || is_dead(disk_of(env), to))
 		return ERR_IO;
 	if (refuses(disk_of(env), FILL_COPYING) && disk_has(disk_of(env), from))
@@ -579,6 +600,7 @@ static enum err disk_rename(struct env *env, const char *from, const char *to)
 
 static enum err disk_unlink(struct env *env, const char *path)
 {
+	disk_note_wait(disk_of(env), "unlink");
 	if (!admit_change(disk_of(env)) || is_dead(disk_of(env), path))
 		return ERR_IO;
 	if (refuses(disk_of(env), FILL_FROZEN) && disk_has(disk_of(env), path))
@@ -591,6 +613,7 @@ static enum err disk_link(struct env *env, const char *from, const char *to)
 	struct disk *d = disk_of(env);
 	const struct name *name = names_find(&d->seen, from);
 
+	disk_note_wait(d, "link");
 	if (!admit_change(d) || is_dead(d, to) || !has_parent(d, to) || !name ||
 	    names_find(&d->seen, to))
 		return ERR_IO;
@@ -602,6 +625,7 @@ static enum err disk_mkdir(struct env *env, const char *path)
 {
 	struct disk *d = disk_of(env);
 
+	disk_note_wait(d, "mkdir");
 	if (!admit_change(d) || is_dead(d, path) || !has_parent(d, path))
 		return ERR_IO;
 	if (names_find(&d->seen, path))
@@ -614,6 +638,7 @@ static enum err disk_mkdir(struct env *env, const char *path)
 
 static enum err disk_rmdir(struct env *env, const char *path)
 {
+	disk_note_wait(disk_of(env), "rmdir");
 	if (is_short(disk_of(env)))
 		return ERR_NOFILES;
 	if (!admit_change(disk_of(env)) || is_dead(disk_of(env), path))
@@ -630,6 +655,7 @@ static enum err disk_list(struct env *env, const char *path,
 	struct names *names = &disk_of(env)->seen;
 	bool is_seen = names_find(names, path) != NULL;
 
+	disk_note_wait(disk_of(env), "list");
 	if (is_short(disk_of(env)))
 		return ERR_NOFILES;
 	if (is_dead(disk_of(env), path))
@@ -661,9 +687,7 @@ static enum err disk_space(struct env *env, const char *path, int64_t *free_byte
 
 static void disk_warm(struct file *f, int64_t at, int64_t n)
 {
-	(void)f;
-	(void)at;
-	(void)n;
+	disk_cache_read_range(handle_of(f)->disk, handle_of(f)->inode, at, n);
 }
 
 static void disk_boot_id(struct env *env, struct uuid *out)
@@ -685,6 +709,7 @@ const struct files_ops disk_files = {
 	.close = disk_close,
 	.writev = disk_writev,
 	.read = disk_read,
+	.read_cached = disk_read_cached,
 	.size = disk_size,
 	.truncate = disk_truncate,
 	.reserve = disk_reserve,
@@ -700,6 +725,7 @@ const struct files_ops disk_files = {
 	.list = disk_list,
 	.space = disk_space,
 	.warm = disk_warm,
+	.is_warm = disk_is_warm,
 	.boot_id = disk_boot_id,
 	.file_id = disk_file_id,
 };

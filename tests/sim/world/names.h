@@ -18,6 +18,7 @@ struct inode {
 	uint64_t id; /* of its first name; it outlives the power, as an inode's number does */
 	int64_t lost_from, lost_to; /* a sync of it failed: clean, and not on the device */
 	int64_t unreadable_to;      /* the device fails a read that begins below */
+	int64_t *cached_until_us, n_pages; /* disk_cache.c */
 	struct handle *locked_by;
 	char device[DEVICE_BYTES];
 };

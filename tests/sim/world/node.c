@@ -122,10 +122,12 @@ bool sim_node_runs(const struct sim_node *n)
 void sim_node_start(struct sim_node *n)
 {
 	machine_start(n->machine);
+	n->machine->must_not_wait = false;
 	n->n_starts++;
 	n->is_stopping = false;
 	actor_run(&n->machine->actor[0], n->is_controller ? start_controller : start_broker, n,
 		  NULL);
+	n->machine->must_not_wait = n->broker != NULL;
 	if (!n->broker && !n->controller)
 		machine_kill(n->machine);
 }
@@ -201,6 +203,7 @@ static void forget(struct sim_node *n)
 {
 	n->broker = NULL;
 	n->controller = NULL;
+	n->machine->must_not_wait = false;
 }
 
 void sim_node_kill(struct sim_node *n)
@@ -274,6 +277,7 @@ static void exit_when_quiet(void *x, void *unused)
 		machine_at(m, m->world->now_us + EXIT_POLL_US, exit_when_quiet, n, NULL);
 		return;
 	}
+	m->must_not_wait = false;
 	m->world->running = &m->actor[0];
 	if (n->broker) {
 		boot_free(n->broker, true);

@@ -71,6 +71,7 @@ struct machine {
 	int64_t hung_until_us; /* its device does not answer: no job ends before */
 	int64_t sip_us;        /* it reads its connections so slowly: a pause after each frame */
 	int64_t deaf_until_us; /* its queue of connections is full: who dials hears nothing */
+	bool must_not_wait;    /* its actors are the shards of a serving broker: disk_cache.h */
 	struct prng prng;
 };
 
@@ -96,6 +97,7 @@ struct world {
 	struct machine *last;    /* whose event was the last one; NULL: the world's */
 	struct list conns;       /* every one there ever was; freed with the world */
 	void (*after)(void *arg); /* after every event: the invariants */
+	int64_t cache_us; /* how long an unused page stays cached; 0: for ever */
 	bool has_copying_disks; /* their file systems are copy-on-write */
 	bool is_watched;          /* they are at it: what they read never fails */
 	void *arg;
