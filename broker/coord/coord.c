@@ -118,7 +118,7 @@ static void end_replay(void *arg, enum err e)
 	struct coord *c = arg;
 
 	c->replay = NULL;
-	if (e == ERR_NOFILES) {
+	if (e == ERR_NOFILES || e == ERR_PENDING) {
 		timer_after_ms(c->env, &c->reload, LOAD_AGAIN_MS);
 	} else if (e) {
 		c->state = COORD_FAILED;

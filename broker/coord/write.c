@@ -206,7 +206,7 @@ static enum kerr append(struct coord *c, int64_t *end)
 		free_batch(c); /* one large group is no habit */
 	if (e == ERR_LIMIT)
 		return KERR_UNKNOWN_SERVER_ERROR;
-	if (e == ERR_NOSPACE || e == ERR_NOFILES)
+	if (plog_is_shortage(e))
 		return KERR_COORDINATOR_NOT_AVAILABLE;
 	return e ? KERR_NOT_COORDINATOR : KERR_NONE;
 }

@@ -37,8 +37,8 @@ enum err plog_append(struct plog *l, const struct plog_batch *b, int n, int64_t 
 	enum err e;
 
 	ASSERT(n > 0);
-	if (l->failed)
-		return ERR_IO;
+	if ((e = plog_check_writable(l)))
+		return e;
 	if ((e = weigh(l, b, n, &in)) != ERR_OK || (e = plog_settle_cut(l)) != ERR_OK)
 		return e;
 	if ((e = plog_use(l, l->n - 1)) != ERR_OK)

@@ -28,6 +28,8 @@ enum err plog_expect_holes(struct plog *l)
 
 	if (l->has_holes)
 		return ERR_OK;
+	if (l->home.loan)
+		return ERR_PENDING;
 	n = snprintf(path, sizeof(path), "%s/" HOLES_FILE, l->dir);
 	ASSERT(n > 0 && n < SEGMENT_PATH_MAX);
 	e = env->files->open(env, path, FILE_WRITE | FILE_CREATE, &file);

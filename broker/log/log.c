@@ -3,7 +3,7 @@
 #include "broker/log/state.h"
 
 /* An idle partition costs at most 4 KiB, of which this is the smaller part, and no descriptor. */
-_Static_assert(sizeof(struct plog) + sizeof(struct segment) <= 832, "struct plog has grown");
+_Static_assert(sizeof(struct plog) + sizeof(struct segment) <= 896, "struct plog has grown");
 
 static enum err sync_rest(struct plog *);
 

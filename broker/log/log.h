@@ -16,10 +16,10 @@
 
 struct plog;
 
-/* Space and descriptors come back: the lack of them says nothing about the device. */
+/* Space, descriptors and a lent log come back: their lack says nothing about the device. */
 static inline bool plog_is_shortage(enum err e)
 {
-	return e == ERR_NOSPACE || e == ERR_NOFILES;
+	return e == ERR_NOSPACE || e == ERR_NOFILES || e == ERR_PENDING;
 }
 
 struct plog_config { /* may change at run time: plog_set_config */

@@ -124,8 +124,8 @@ enum err plog_retain(struct plog *l, int64_t bound, int64_t now_ms, int32_t *n_s
 	enum err e;
 
 	*n_segments = 0;
-	if (l->failed)
-		return ERR_IO;
+	if ((e = plog_check_writable(l)))
+		return e;
 	if (l->exchange_end > 0 || atomic_exchange(&l->doomed_taken, true))
 		return ERR_OK;
 	e = count_expired(l, now_ms, n_below(l, bound), &n);

@@ -88,6 +88,8 @@ enum err segment_open(const struct segment_home *home, struct segment *s)
 
 	if (s->file)
 		return ERR_OK;
+	if (home->loan)
+		return ERR_PENDING;
 	segment_path(path, home, s->base, ".log");
 	e = note_opened(home, s,
 			home->env->files->open(home->env, path, FILE_READ | FILE_WRITE | FILE_KEPT,
@@ -118,6 +120,8 @@ static enum err open_index(const struct segment_home *home, struct segment *s, e
 
 	if (s->index[kind].file)
 		return ERR_OK;
+	if (home->loan)
+		return ERR_PENDING;
 	segment_path(path, home, s->base, index_suffix(kind));
 	s->index[kind].n_open = home->n_open;
 	return index_open(&s->index[kind], home->env, path, create);

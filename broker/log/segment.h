@@ -24,6 +24,7 @@ struct segment_home {
 	bool has_swap;
 	int64_t swap_base;
 	int32_t *n_open; /* descriptors of this log, counted here; NULL: nobody does */
+	struct log_loan *loan; /* of a stand-in (loan.h), which opens no file; else NULL */
 };
 
 struct segment {

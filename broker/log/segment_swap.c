@@ -18,8 +18,8 @@ enum err plog_exchange_begin(struct plog *l, struct plog_exchange *x)
 	enum err e;
 
 	ASSERT(l->exchange_end == 0 && x->n > 0 && x->n <= EXCHANGE_SEGMENTS_MAX);
-	if (l->failed)
-		return ERR_IO;
+	if ((e = plog_check_writable(l)))
+		return e;
 	if (first_of(l, x) < 0)
 		return ERR_INVALID;
 	if ((e = plog_revoke_journal(l, x->end)) != ERR_OK)

@@ -44,6 +44,12 @@ struct doomed_segment {
 	int64_t base, unlink_at_ms;
 };
 
+struct log_loan {
+	struct plog *log;
+	struct open_files *budget; /* that the log rejoins; may be NULL */
+	int64_t start, durable_end; /* when it was lent */
+};
+
 enum plog_failure {
 	PLOG_WELL,
 	PLOG_FAILED, /* by its device */
@@ -101,6 +107,11 @@ struct plog {
 static inline struct segment *plog_active(struct plog *l)
 {
 	return &l->v[l->n - 1];
+}
+/* First in every call that changes files. */
+static inline enum err plog_check_writable(const struct plog *l)
+{
+	return l->failed ? ERR_IO : l->home.loan ? ERR_PENDING : ERR_OK;
 }
 static inline int64_t plog_segment_end(const struct plog *l, int32_t i)
 {

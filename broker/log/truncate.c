@@ -24,8 +24,8 @@ enum err plog_truncate(struct plog *l, int64_t offset)
 	enum err e;
 
 	ASSERT(offset >= 0);
-	if (l->failed)
-		return ERR_IO;
+	if ((e = plog_check_writable(l)))
+		return e;
 	if (offset >= l->end)
 		return ERR_OK;
 	if (offset < l->v[0].base)
@@ -88,8 +88,8 @@ enum err plog_restart(struct plog *l, int64_t offset)
 	enum err e;
 
 	ASSERT(offset >= 0);
-	if (l->failed)
-		return ERR_IO;
+	if ((e = plog_check_writable(l)))
+		return e;
 	if ((e = plog_revoke_journal(l, INT64_MAX)) != ERR_OK)
 		return e;
 	if ((e = plog_exchange_undo(l)) != ERR_OK)

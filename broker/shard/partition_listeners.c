@@ -94,6 +94,12 @@ static void wake_fetches(struct partition *p, enum kerr e)
 	read_wake(p, READ_LOST);
 }
 
+static void resume_reads(struct partition *p)
+{
+	move_sharing(p);
+	read_wake(p, READ_MOVED);
+}
+
 static void complete_fetches(struct partition *p, enum kerr e)
 {
 	wake_fetches(p, e);
@@ -106,7 +112,9 @@ const struct partition_listener partition_listeners[] = {
 	  .failed = end_move,
 	  .dropped = move_end,
 	  .freed = move_close },
-	{ .closed = flushing_note_closed,
+	{ .changing = flushing_write_buffer,
+	  .change_ended = flushing_note_change,
+	  .closed = flushing_note_closed,
 	  .dropped = flushing_note_dropped,
 	  .freed = flushing_forget },
 	{ .freed = compact_run_free },
@@ -145,6 +153,7 @@ const struct partition_listener partition_listeners[] = {
 	  .start_saved = delete_records_check,
 	  .failed = delete_records_fail,
 	  .closed = delete_records_fail },
+	{ .change_ended = resume_reads },
 	{ .lost_leadership = wake_fetches, .failed = wake_fetches, .closed = complete_fetches },
 };
 const size_t partition_n_listeners = sizeof(partition_listeners) / sizeof(*partition_listeners);

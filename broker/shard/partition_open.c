@@ -258,6 +258,7 @@ static struct partition *partition_new(struct shard *s, const struct image_topic
 	p->producers.copied_end = image_partition(t, number)->mirroring.copied_end;
 	list_init(&p->to_journal);
 	list_init(&p->in_journal);
+	list_init(&p->changes);
 	list_init(&p->saves);
 	list_init(&p->waits);
 	list_init(&p->watches);

@@ -214,7 +214,7 @@ static enum err walk_chunk(struct scan *s, const struct plog_read *chunk)
 /* A damaged batch of a closed segment is left to the scrubber, and the consumer retries. */
 static enum kerr report_read_error(struct share_leader *l, enum err e, int64_t offset)
 {
-	if (e != ERR_NOFILES && !(e == ERR_CORRUPT && scrubbing_suspect(l->partition, offset)))
+	if (!plog_is_shortage(e) && !(e == ERR_CORRUPT && scrubbing_suspect(l->partition, offset)))
 		l->log_error = e;
 	return KERR_KAFKA_STORAGE_ERROR;
 }

@@ -7,8 +7,8 @@ enum err plog_end_segment(struct plog *l, int64_t *offset)
 	enum err e;
 
 	*offset = -1;
-	if (l->failed)
-		return ERR_IO;
+	if ((e = plog_check_writable(l)))
+		return e;
 	if (plog_active(l)->bytes == 0)
 		return ERR_OK;
 	if ((e = plog_settle_cut(l)) == ERR_OK && (e = plog_roll(l, l->end)) == ERR_OK)

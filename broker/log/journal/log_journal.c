@@ -24,6 +24,8 @@ struct log_journal {
 
 int64_t plog_durable_end(const struct plog *l)
 {
+	if (l->home.loan)
+		return l->home.loan->durable_end;
 	return i64_max(l->recovery_point, l->journal ? l->journal->durable_end : 0);
 }
 

@@ -7,6 +7,7 @@
 #include "broker/log/page_cache.h"
 #include "broker/shard/dirs/dir_journal.h"
 #include "broker/shard/partition/listener.h"
+#include "broker/shard/partition/log_change.h"
 #include "broker/shard/tasks/move.h"
 #include "broker/shard/base/shard.h"
 
@@ -17,6 +18,8 @@
 struct partition_write {
 	struct journal_write write;
 	struct partition *p;
+	struct mail mail; /* for log_change_defer */
+	enum err err;
 };
 struct flush_job {
 	struct job job;
@@ -36,7 +39,7 @@ static void flush_work(struct job *);
 static void flush_done(struct job *);
 
 /* The buffer's timer retries, and reports a failure. */
-static void write_buffer(struct partition *p)
+void flushing_write_buffer(struct partition *p)
 {
 	(void)!plog_stop_buffering(p->log);
 }
@@ -46,7 +49,7 @@ void flushing_due(struct partition *p)
 {
 	schedule_buffer_write(p);
 	if (move_is_next(p)) {
-		write_buffer(p);
+		flushing_write_buffer(p);
 		return;
 	}
 	if (plog_flush_due(p->log, env_wall_ms(p->shard->env)) ||
@@ -133,12 +136,26 @@ static void go_on(struct partition *p)
 	PARTITION_NOTIFY(flushed, p);
 }
 
+void flushing_note_change(struct partition *p)
+{
+	go_on(p);
+}
+
+static void resume_flush(struct mail *mail)
+{
+	flush_done(CONTAINER_OF(mail, struct job, mail));
+}
+
 static void flush_done(struct job *job)
 {
 	struct flush_job *j = CONTAINER_OF(job, struct flush_job, job);
 	struct shard *s = j->p->shard;
-	enum err e = plog_flush_end(j->p->log, j->flush);
+	enum err e;
 
+	job->mail.fn = resume_flush;
+	if (log_change_defer(j->p, &job->mail))
+		return;
+	e = plog_flush_end(j->p->log, j->flush);
 	s->journaling.n_syncing -= j->is_sweeping;
 	/* Without a descriptor or space, the next check of what is due retries. */
 	if (e && !j->p->is_dropped && !partition_note_full(j->p, e))
@@ -176,10 +193,15 @@ static bool is_served(const struct partition *p)
 	return !p->is_dropped && p->state == PARTITION_OPEN;
 }
 
-static void finish_write(struct partition_write *w, enum err e)
+static void finish_write(struct mail *mail)
 {
+	struct partition_write *w = CONTAINER_OF(mail, struct partition_write, mail);
 	struct partition *p = w->p;
+	enum err e = w->err;
 
+	mail->fn = finish_write;
+	if (log_change_defer(p, mail))
+		return;
 	if (plog_journal_end(p->log, &w->write) && list_empty(&p->in_journal))
 		list_push_back(&p->shard->journaling.pinning, &p->in_journal);
 	if (is_served(p) && e)
@@ -197,8 +219,11 @@ static void finish_batch(struct mail *mail)
 	struct journal_batch *batch = CONTAINER_OF(mail, struct journal_batch, mail);
 
 	for (struct journal_write *w = batch->first, *next; w; w = next) {
+		struct partition_write *write = CONTAINER_OF(w, struct partition_write, write);
+
 		next = w->next;
-		finish_write(CONTAINER_OF(w, struct partition_write, write), batch->err);
+		write->err = batch->err;
+		finish_write(&write->mail);
 	}
 	mem_free(batch);
 }
@@ -224,7 +249,7 @@ static void submit_batch(struct shard *s, int dir, struct journal_batch *batch)
 	dir_journal_append(s, dir, batch);
 	for (struct journal_write *w = batch->first; w; w = w->next)
 		if (w->lap == 0)
-			write_buffer(CONTAINER_OF(w, struct partition_write, write)->p);
+			flushing_write_buffer(CONTAINER_OF(w, struct partition_write, write)->p);
 	dir_journal_submit(s, dir, batch);
 }
 
@@ -259,6 +284,8 @@ static void sweep_journaled(struct shard *s)
 
 		if (journaling->n_syncing == SWEEP_FLUSHES_MAX || s->is_stopping)
 			return;
+		if (plog_is_lent(p->log))
+			continue;
 		if (!is_served(p) || !plog_pins_journal(p->log)) {
 			list_remove(&p->in_journal);
 		} else if (plog_pins_old_lap(p->log) && !move_is_next(p) && (j = submit_flush(p))) {
@@ -322,7 +349,7 @@ static void schedule_buffer_write(struct partition *p)
 void flushing_note_config(struct partition *p)
 {
 	if (p->conf.flush_ack != TOPIC_ACK_SYNCED)
-		write_buffer(p);
+		flushing_write_buffer(p);
 	flushing_tell(p);
 	if (!flushing_is_over(p))
 		flushing_due(p);

@@ -29,3 +29,5 @@ void flushing_note_closed(struct partition *, enum kerr);
 void flushing_forget(struct partition *);
 /* A log's files are to be closed, see open_files.h. */
 void flushing_before_close(struct files_user *);
+void flushing_write_buffer(struct partition *); /* before its log is lent */
+void flushing_note_change(struct partition *);  /* the log is back */

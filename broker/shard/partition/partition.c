@@ -88,7 +88,7 @@ bool partition_failed_alone(struct partition *p, enum err e)
 
 bool partition_note_full(struct partition *p, enum err e)
 {
-	if (e == ERR_NOFILES)
+	if (e == ERR_NOFILES || e == ERR_PENDING)
 		return true;
 	if (e != ERR_NOSPACE)
 		return false;

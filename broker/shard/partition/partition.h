@@ -93,6 +93,8 @@ struct partition {
 	struct topic_conf conf;
 	struct replica replica;
 	struct plog *log;
+	struct list changes;   /* of the log (log_change.h); the first one may be running */
+	struct mail *deferred; /* until that one has ended */
 	struct epoch_cache epochs;
 	struct producers producers;
 	struct producer_sync sync;

@@ -228,6 +228,8 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	op->has_rest = op->data.n == 0 || op->data.next_offset < bound;
 	op->has_holes = c->replica >= 0 && plog_has_holes(p->log);
 	op->tombstones_removed_to = i64_min(p->reconcile.tombstones_removed_to, r->high_watermark);
+	if (e == ERR_PENDING)
+		return;
 	if (e == ERR_NOT_FOUND)
 		op->error = KERR_OFFSET_OUT_OF_RANGE;
 	else if (e)

@@ -233,7 +233,7 @@ static void fail(struct move *m, const char *what, enum err e)
 {
 	struct partition *p = m->p;
 
-	if (e == ERR_NOFILES || (m->log && plog_ran_out(m->log))) {
+	if (e == ERR_NOFILES || e == ERR_PENDING || (m->log && plog_ran_out(m->log))) {
 		put_off(m);
 		return;
 	}

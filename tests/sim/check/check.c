@@ -134,6 +134,15 @@ static void check_rewriting(struct spot *s)
 	s->view->bytes = bytes;
 }
 
+/* A job has changed the log; the replica is checked again when its shard has learnt of that. */
+static bool has_unseen_change(const struct partition *p)
+{
+	const struct plog *log = cluster_get_log(p);
+
+	return plog_failed(log) || plog_start(log) > plog_start(p->log) ||
+	       plog_end(log) != plog_end(p->log);
+}
+
 static void check_replica(struct cluster *c, int broker, struct sim_topic *t, int number)
 {
 	struct spot s;
@@ -142,6 +151,8 @@ static void check_replica(struct cluster *c, int broker, struct sim_topic *t, in
 		check_absence(&s);
 		return;
 	}
+	if (has_unseen_change(s.p))
+		return;
 	check_sleepers(&s);
 	if (s.p->conf.is_compacted && !is_table(c, t)) {
 		check_marks_only(&s);

@@ -20,7 +20,7 @@ static int64_t visit_batches(const struct site_log *l, const struct partition *p
 	while (from < to) {
 		struct plog_read part;
 		struct batch b;
-		enum err e = plog_read(p->log, from, to, READ_BYTES, true, &part);
+		enum err e = plog_read(cluster_get_log(p), from, to, READ_BYTES, true, &part);
 
 		if (e)
 			site_log_fail(l, "offset %lld cannot be read: %s", (long long)from,

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "broker/shard/partition/log_change.h"
 #include "common/base/text.h"
 
 #include "broker/shard/partition/partition.h"
@@ -356,4 +357,11 @@ bool cluster_is_whole(const struct cluster *c, char *why, size_t cap)
 			if (!partition_is_whole(c, &c->topic[t], i, why, cap))
 				return false;
 	return true;
+}
+
+struct plog *cluster_get_log(const struct partition *p)
+{
+	const struct log_change *c = LIST_FIRST(&p->changes, struct log_change, node);
+
+	return c && c->log ? c->log : p->log;
 }

@@ -163,3 +163,5 @@ struct rest { /* 55 */
 };
 struct rest rest_measure(const struct cluster *);
 void rest_compare(const struct cluster *, struct rest before);
+/* For checks: the log itself, also while a job has borrowed it. */
+struct plog *cluster_get_log(const struct partition *);

@@ -1,0 +1,34 @@
+/* log_change.h - changes a partition's log in a job of its directory, one change at a time.
+ *
+ * The job borrows the log, and p->log is a stand-in (broker/log/loan.h).  Appends and reads of
+ * this partition wait meanwhile, so a change should make few calls.  Other partitions go on. */
+#pragma once
+#include "broker/log/loan.h"
+
+struct partition;
+
+/* Embedded in its submitter's memory.  The partition stays until `end` has returned. */
+struct log_change {
+	/* On the shard, when it is this change's turn.  It checks that the change is still wanted,
+	 * and copies what `work` needs.  False: there is no job.  May be NULL. */
+	bool (*begin)(struct log_change *);
+	/* In the job.  It must not use the partition. */
+	enum err (*work)(struct log_change *, struct plog *);
+	/* On the shard, once, with the log back in place.  ERR_CLOSED: `work` did not run, because
+	 * `begin` declined, or the partition was dropped or had failed.  Either of those may also
+	 * have happened while it ran. */
+	void (*end)(struct log_change *, enum err);
+
+	struct partition *p; /* this and the rest are set by log_change_submit */
+	struct plog *log;    /* while it is lent */
+	struct list node;
+	struct job job;
+	enum err err;
+};
+
+/* Calls nothing before it returns. */
+void log_change_submit(struct partition *, struct log_change *);
+bool log_change_is_pending(const struct partition *); /* one is queued or running */
+/* For a callback that needs the log itself, such as the done() of a flush.  True: the log is lent,
+ * and mail->fn runs after the change's `end`.  The caller holds the partition until then. */
+bool log_change_defer(struct partition *, struct mail *);
