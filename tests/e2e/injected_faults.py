@@ -20,6 +20,7 @@ import tempfile
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib import live
 from lib.clients import producer, send, send_ok, values
 from lib.cluster import (BUILD, PATIENCE, Cluster, Failed, Skipped, expect, expect_eq, is_alive, main, require_tools,
                          test, wait_for)
@@ -311,6 +312,54 @@ def disks_through_library(c):
     run_disk_faults(c)
 
 
+def start_write(p, topic):
+    """Sends a record, and returns a function that waits for its acknowledgement and gives the seconds since."""
+    errors, began = [], time.monotonic()
+    p.produce(topic, b"probe", partition=0, on_delivery=lambda error, _: errors.append(error))
+
+    def wait_for_ack():
+        p.flush(120 * PATIENCE)
+        expect_eq(errors, [None], f"the outcome of a write to {topic}")
+        return time.monotonic() - began
+    return wait_for_ack
+
+
+def slow_nodes(c):
+    """Each acknowledgement needs all three brokers, so a delay is a lower bound on any machine."""
+    c.create_topic()
+    p = producer(c, enable_idempotence=True, message_timeout_ms=120000, reconnect_backoff_max_ms=200)
+    for topic, ack in (("synced", "fsync"), ("cached", "none")):
+        c.create(topic, [ALL], min_insync_replicas=3, flush_ack=ack)
+        start_write(p, topic)()
+    for fault, topic in (("disk-hung", "synced"), ("disk-frozen", "cached")):
+        c.inject(fault, 3)
+        wait_for_ack = start_write(p, topic)
+        expect_eq(p.flush(0.3), 1, f"records that wait during {fault}")
+        c.undo()
+        wait_for_ack()
+    for fault, topic, delay_s in (("disk-slow", "synced", 0.1), ("distant", "cached", 0.24)):
+        c.inject(fault, 3)
+        took = start_write(p, topic)()
+        expect(took >= delay_s, f"{fault}: acknowledged after {took} s")
+        c.undo()
+    check_slow_lookups(c)
+    c.check_records()
+
+
+def check_slow_lookups(c):
+    def is_delayed():
+        return any("resolver" in name for name in live.of_threads(c.nodes[3]["pid"], "comm"))
+
+    def has_waited():
+        """A starved test can miss the lookups, so it may need several attempts."""
+        c.inject("slow-lookups", 3)
+        time.sleep(0.5)
+        was_delayed = is_delayed()
+        c.undo()
+        return was_delayed
+    wait_for(has_waited, 60, "a name lookup to wait")
+
+
 def wrong_clocks(c):
     def describe_clocks():
         return " ".join(f["detail"] for f in c.query("cluster", "check").get("items", [])
@@ -452,6 +501,12 @@ def disk_faults_work_without_root():
     with Run(is_unprivileged=True) as run:
         run.play(disks_through_library, "namespaces")
         expect(run.count_segments() >= 3, "the data was not kept")
+
+
+@test
+def disks_links_and_lookups_become_slow():
+    with Run(is_unprivileged=True) as run:
+        run.play(slow_nodes, "names")
 
 
 @test

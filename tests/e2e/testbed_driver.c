@@ -1,6 +1,8 @@
 /* testbed_driver.c - starts the testbed of weir chaos, and injects the faults that a test asks for.
  *
- *   testbed_driver DIR CONTROLLERS namespaces|proxy PROGRAM ARG...
+ *   testbed_driver DIR CONTROLLERS namespaces|proxy|names PROGRAM ARG...
+ *
+ * "names" is "proxy" with nodes that look up each other's addresses.
  *
  * The program runs as a child, and so in the testbed's namespaces.  On descriptor 3 it gets a line
  * with the bootstrap servers and the methods, and a line in response to each of its commands:
@@ -102,8 +104,10 @@ int main(int argc, char **argv)
 		.n_controllers = (int32_t)strtol(argv[2], NULL, 10),
 		.needs = FAULT_NEEDS_NETWORK | FAULT_NEEDS_DISKS | FAULT_NEEDS_CLOCK,
 		.options = options,
-		.avoids_namespaces = strcmp(argv[3], "proxy") == 0,
+		.avoids_namespaces = strcmp(argv[3], "namespaces") != 0,
 	};
+	if (strcmp(argv[3], "names") == 0)
+		conf.needs |= FAULT_NEEDS_NAMES;
 	signal(SIGPIPE, SIG_IGN);
 	arena_init(&cli.mem, MEMORY_BYTES);
 	cli.bufs = bufpool_new(0);

@@ -44,6 +44,19 @@ const struct builtin_plan builtin_plans[] = {
 		   "targets=any, leader\n"
 		   "fault.duration=500ms..2s\n"
 		   "quiet.duration=200ms..1s\n" },
+	{ "slow-disks", "description=slow, hung and frozen disks of brokers and controllers\n"
+			"duration=2m\n"
+			"# Without this, no acknowledgement waits for a sync.\n"
+			"topic.flush.ack=fsync\n"
+			"faults=disk-slow@leader, disk-hung@leader, disk-frozen@leader, \\\n"
+			"  disk-slow@controller, disk-hung@controller, disk-frozen\n"
+			"fault.duration=2s..15s\n"
+			"# A disk that is demoted repeatedly takes longer to return each time.\n"
+			"recovery.timeout=15m\n" },
+	{ "slow-network", "description=slow name lookups and a distant node\n"
+			  "faults=slow-lookups, distant\n"
+			  "targets=any, leader, controller\n"
+			  "fault.duration=3s..8s\n" },
 	{ "clock", "description=wall clocks that jump ahead and back\n"
 		   "faults=clock-ahead, clock-behind\n"
 		   "targets=any, leader, controller\n"

@@ -12,12 +12,14 @@
 #define PRELOAD_FILES 4096
 /* A node connects from this address plus its number, so that the proxy can tell nodes apart. */
 #define PRELOAD_FIRST_ADDRESS 0x7f000101u /* 127.0.1.1 */
+#define PRELOAD_HANGS INT32_MAX           /* a delay that lasts until it is reset */
 
 struct preload_node {
 	uint16_t port, proxy_port; /* proxy_port 0: there is no proxy */
 	_Atomic bool is_loaded;
 	_Atomic int32_t clock_shift_s;
 	_Atomic int32_t disk_errno; /* 0, ENOSPC or EIO */
+	_Atomic int32_t sync_delay_ms, write_delay_ms, lookup_delay_ms;
 	/* By inode modulo PRELOAD_FILES: the inode in the high half, and in the low half the first
 	 * position written since the file's last sync.  A collision counts as a sync. */
 	_Atomic uint64_t unsynced[PRELOAD_FILES];

@@ -1,6 +1,7 @@
-/* disk_faults.c - a full disk, I/O errors, a power loss and a restore from an old copy.
+/* disk_faults.c - full, slow and hung disks, I/O errors, a power loss and a restore from a copy.
  *
- * On a loop device the kernel's ext4 produces the fault; otherwise the preloaded library does. */
+ * On a loop device the kernel's ext4 produces the fault; otherwise the preloaded library does.
+ * Delays always come from the library: a frozen ext4 would outlive a run that is killed. */
 #include "controller/cli/chaos/faults/bit_flip.h"
 #include "controller/cli/chaos/testbed/testbed_child.h"
 #include "controller/cli/chaos/testbed/testbed_priv.h"
@@ -14,6 +15,7 @@
 
 #define BALLAST_STEP_MAX (1 << 30)
 #define BALLAST_STEP_MIN 4096
+#define SLOW_SYNC_MS 100
 
 static struct testbed_disk *get_disk(const struct fault *f)
 {
@@ -112,6 +114,43 @@ static enum fault_result repair_disk(struct fault *f)
 	else if (!testbed_remount_disk(get_disk(f)))
 		return fail_with_errno(f, "mount");
 	return testbed_restart_node(f);
+}
+
+/* ---- slow and hung disks --------------------------------------------------------------------- */
+
+static enum fault_result set_disk_delays(struct fault *f, int32_t sync_ms, int32_t write_ms)
+{
+	struct preload_node *node = testbed_find_preload(f);
+
+	if (!node)
+		return FAULT_SKIPPED;
+	node->sync_delay_ms = sync_ms;
+	node->write_delay_ms = write_ms;
+	if (sync_ms == PRELOAD_HANGS)
+		text_printf(f->detail, "%s hang", write_ms ? "writes and syncs" : "syncs");
+	else if (sync_ms)
+		text_printf(f->detail, "each sync takes %d ms longer", sync_ms);
+	return FAULT_DONE;
+}
+
+static enum fault_result slow_down_disk(struct fault *f)
+{
+	return set_disk_delays(f, SLOW_SYNC_MS, 0);
+}
+
+static enum fault_result hang_disk(struct fault *f)
+{
+	return set_disk_delays(f, PRELOAD_HANGS, 0);
+}
+
+static enum fault_result freeze_disk(struct fault *f)
+{
+	return set_disk_delays(f, PRELOAD_HANGS, PRELOAD_HANGS);
+}
+
+static enum fault_result clear_disk_delays(struct fault *f)
+{
+	return set_disk_delays(f, 0, 0);
 }
 
 /* ---- a power loss ---------------------------------------------------------------------------- */
@@ -237,5 +276,11 @@ const struct fault_type disk_faults[] = {
 	  false, cut_power, testbed_restart_node },
 	{ "restore", "restart a broker from an earlier copy of its log directory", 0, true,
 	  take_copy, restore_copy },
+	{ "disk-slow", "delay each of a node's syncs by 100 ms", FAULT_NEEDS_DISK_DELAYS, false,
+	  slow_down_disk, clear_disk_delays },
+	{ "disk-hung", "block a node's syncs, as a stalled device does", FAULT_NEEDS_DISK_DELAYS,
+	  false, hang_disk, clear_disk_delays },
+	{ "disk-frozen", "block a node's writes and syncs, as a frozen file system does",
+	  FAULT_NEEDS_DISK_DELAYS, false, freeze_disk, clear_disk_delays },
 	{ 0 },
 };

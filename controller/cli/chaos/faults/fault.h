@@ -7,7 +7,13 @@
 #include "controller/cli/local/local.h"
 
 /* What a cluster must be started with for a fault to work. */
-enum fault_need { FAULT_NEEDS_NETWORK = 1, FAULT_NEEDS_DISKS = 2, FAULT_NEEDS_CLOCK = 4 };
+enum fault_need {
+	FAULT_NEEDS_NETWORK = 1,
+	FAULT_NEEDS_DISKS = 2,
+	FAULT_NEEDS_CLOCK = 4,
+	FAULT_NEEDS_DISK_DELAYS = 8,
+	FAULT_NEEDS_NAMES = 16, /* the nodes look up each other's addresses */
+};
 
 /* A local cluster with the namespaces, proxies and file systems that faults need: testbed.h. */
 struct testbed;

@@ -1,4 +1,4 @@
-/* network_faults.c - partitions, delays and resets between the nodes of a testbed. */
+/* network_faults.c - partitions, delays, resets and slow lookups between the nodes of a testbed. */
 #include "controller/cli/chaos/testbed/testbed_priv.h"
 
 #include <dirent.h>
@@ -10,6 +10,9 @@
 
 #define DELAY_MIN_MS 50
 #define DELAY_MAX_MS 200
+#define DISTANT_DELAY_MS 125
+#define DISTANT_LOSS_PERCENT 1
+#define SLOW_LOOKUP_MS 2000
 #define RESET_ROUNDS 5 /* so that some reset hits a request in flight */
 #define RESET_EVERY_MS 100
 
@@ -20,7 +23,7 @@ enum peers { BROKERS = 1, CONTROLLERS = 2, ALL_NODES = 3 };
 struct disruption {
 	enum direction direction;
 	enum peers peers;
-	int32_t cuts, delay_ms;
+	int32_t cuts, delay_ms, loss_percent;
 	bool resets;
 };
 
@@ -42,8 +45,10 @@ static int apply_disruption(struct fault *f, const struct disruption *d, int32_t
 {
 	uint64_t node = 1ull << testbed_get_index(f->bed, f->node);
 	uint64_t peers = get_peer_set(f, d->peers);
-	struct proxy_change out = { node, peers, sign * d->cuts, sign * d->delay_ms, d->resets };
-	struct proxy_change in = { peers, node, out.cuts, out.delay_ms, false };
+	struct proxy_change out = { node,           peers,
+				    sign * d->cuts, sign * d->delay_ms,
+				    d->resets,      sign * d->loss_percent };
+	struct proxy_change in = { peers, node, out.cuts, out.delay_ms, false, out.loss_percent };
 	int n = proxy_apply(f->bed->proxy, d->direction & OUTBOUND ? out : in);
 
 	if (n < 0 || (d->direction == BOTH_WAYS && proxy_apply(f->bed->proxy, in) < 0)) {
@@ -203,6 +208,59 @@ static enum fault_result undo_nothing(struct fault *f)
 	return FAULT_DONE;
 }
 
+/* ---- slow name lookups and a distant node ---------------------------------------------------- */
+
+static void set_lookup_delay(struct fault *f, int32_t ms)
+{
+	f->bed->control->nodes[testbed_get_index(f->bed, f->node)].lookup_delay_ms = ms;
+}
+
+static enum fault_result restore_lookups(struct fault *f)
+{
+	set_lookup_delay(f, 0);
+	return FAULT_DONE;
+}
+
+/* A node looks up a name only to connect, so without the reset nothing would happen. */
+static enum fault_result slow_down_lookups(struct fault *f)
+{
+	struct disruption reset = { .direction = OUTBOUND, .peers = ALL_NODES, .resets = true };
+	int n;
+
+	if (!has_proxy(f))
+		return FAULT_SKIPPED;
+	set_lookup_delay(f, SLOW_LOOKUP_MS);
+	if ((n = apply_disruption(f, &reset, 1)) < 0) {
+		set_lookup_delay(f, 0);
+		return FAULT_FAILED;
+	}
+	text_printf(f->detail, "name lookups take %d ms; %d connections were reset", SLOW_LOOKUP_MS,
+		    n);
+	return FAULT_DONE;
+}
+
+static enum fault_result move_node_away(struct fault *f)
+{
+	struct disruption distance = { .direction = BOTH_WAYS,
+				       .peers = ALL_NODES,
+				       .delay_ms = DISTANT_DELAY_MS,
+				       .loss_percent = DISTANT_LOSS_PERCENT };
+	enum fault_result result = disrupt_traffic(f, distance);
+
+	if (result != FAULT_DONE)
+		return result;
+	set_lookup_delay(f, SLOW_LOOKUP_MS);
+	text_printf(f->detail, ", with %d %% loss; name lookups take %d ms", DISTANT_LOSS_PERCENT,
+		    SLOW_LOOKUP_MS);
+	return FAULT_DONE;
+}
+
+static enum fault_result move_node_back(struct fault *f)
+{
+	set_lookup_delay(f, 0);
+	return restore_traffic(f);
+}
+
 const struct fault_type network_faults[] = {
 	{ "partition", "cut a broker off from the other brokers, or a controller from the others",
 	  FAULT_NEEDS_NETWORK, false, cut_own_role, restore_traffic },
@@ -216,5 +274,9 @@ const struct fault_type network_faults[] = {
 	  FAULT_NEEDS_NETWORK, false, delay_traffic, restore_traffic },
 	{ "reset", "reset a node's connections, five times in a row", FAULT_NEEDS_NETWORK, false,
 	  reset_connections, undo_nothing },
+	{ "slow-lookups", "delay a node's name lookups by 2 s, and make it reconnect",
+	  FAULT_NEEDS_NETWORK | FAULT_NEEDS_NAMES, false, slow_down_lookups, restore_lookups },
+	{ "distant", "give a node 250 ms round trips, 1 % loss and name lookups of 2 s",
+	  FAULT_NEEDS_NETWORK | FAULT_NEEDS_NAMES, false, move_node_away, move_node_back },
 	{ 0 },
 };

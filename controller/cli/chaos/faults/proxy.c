@@ -1,6 +1,7 @@
 /* proxy.c - see proxy.h.  There is one listener for each node; the source address of a connection
  * tells which node made it. */
 #include "controller/cli/chaos/faults/proxy.h"
+#include "common/base/prng.h"
 #include "controller/cli/base/cli.h"
 #include "controller/cli/chaos/testbed/testbed_child.h"
 
@@ -17,6 +18,7 @@
 #define RELAYS_MAX 8192
 #define READ_BYTES 65536
 #define QUEUE_BYTES_MAX (4 << 20)
+#define RETRANSMIT_MS 200 /* Linux waits this long, plus a round trip */
 #define KEEPALIVE_S 60
 #define SOURCE_ADDRESS_AT 12 /* in an IP header */
 
@@ -49,6 +51,8 @@ struct proxy {
 	bool drops_packets;
 	int listeners[NODES_MAX];
 	int32_t cuts[NODES_MAX][NODES_MAX], delay_ms[NODES_MAX][NODES_MAX]; /* [from][to] */
+	int32_t loss_percent[NODES_MAX][NODES_MAX];
+	struct prng random;
 	struct relay *relays;
 	int n_relays;
 };
@@ -225,6 +229,14 @@ static void flush_side(struct side *s, int to_fd, int64_t now_ms)
 	}
 }
 
+static int32_t draw_delay_ms(struct proxy *p, int from, int to)
+{
+	int32_t ms = p->delay_ms[from][to];
+	bool is_lost = (int32_t)prng_below(&p->random, 100) < p->loss_percent[from][to];
+
+	return is_lost ? ms + p->delay_ms[to][from] + RETRANSMIT_MS + ms : ms;
+}
+
 static void serve_relay(struct proxy *p, struct relay *r, const struct pollfd fds[2])
 {
 	int64_t now_ms = cli_now_ms();
@@ -234,7 +246,7 @@ static void serve_relay(struct proxy *p, struct relay *r, const struct pollfd fd
 		struct side *s = &r->sides[i], *to = &r->sides[!i];
 
 		if ((fds[i].revents & ~POLLOUT) && wants_bytes(p, r, i))
-			read_side(s, now_ms + p->delay_ms[s->node][to->node]);
+			read_side(s, now_ms + draw_delay_ms(p, s->node, to->node));
 		if (!is_cut(p, r, i))
 			flush_side(s, to->fd, now_ms);
 		is_reset |= s->is_drained && s->is_reset;
@@ -279,6 +291,7 @@ static void serve_command(struct proxy *p)
 		for (int to = 0; to < n_nodes; to++) {
 			p->cuts[from][to] += is_affected(&c, from, to) ? c.cuts : 0;
 			p->delay_ms[from][to] += is_affected(&c, from, to) ? c.delay_ms : 0;
+			p->loss_percent[from][to] += is_affected(&c, from, to) ? c.loss_percent : 0;
 		}
 	for (int i = 0; p->drops_packets && i < n_nodes; i++)
 		filter_listener(p, i);
@@ -329,6 +342,7 @@ static no_return void run_proxy(struct proxy *p)
 		setrlimit(RLIMIT_NOFILE, &files);
 	}
 	p->relays = mem_alloc(sizeof(*p->relays) * RELAYS_MAX);
+	prng_seed(&p->random, 1);
 	for (;;)
 		serve_once(p, fds);
 }

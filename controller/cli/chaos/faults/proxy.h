@@ -17,6 +17,7 @@ struct proxy_change {
 	uint64_t from, to;
 	int32_t cuts, delay_ms;
 	bool resets; /* closes the present connections with a TCP reset */
+	int32_t loss_percent; /* of the reads, which then arrive as late as a retransmission */
 };
 /* Returns the number of connections affected, once the change applies; -1: the proxy is gone. */
 int proxy_apply(struct proxy *, struct proxy_change);

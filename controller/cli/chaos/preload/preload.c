@@ -7,6 +7,7 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -18,10 +19,13 @@
 #include <time.h>
 #include <unistd.h>
 
+#define DELAY_STEP_MS 10
+
 static struct preload_control *control;
 static struct preload_node *self;
 static int (*next_clock_gettime)(clockid_t, struct timespec *);
 static int (*next_statvfs)(const char *, struct statvfs *);
+static __typeof__(getaddrinfo) *next_getaddrinfo;
 
 __attribute__((constructor)) static void attach_control(void)
 {
@@ -31,6 +35,7 @@ __attribute__((constructor)) static void attach_control(void)
 
 	*(void **)&next_clock_gettime = dlsym(RTLD_NEXT, "clock_gettime");
 	*(void **)&next_statvfs = dlsym(RTLD_NEXT, "statvfs");
+	*(void **)&next_getaddrinfo = dlsym(RTLD_NEXT, "getaddrinfo");
 	if (!fd_text || !node)
 		return;
 	fd = (int)strtol(fd_text, NULL, 10);
@@ -40,6 +45,13 @@ __attribute__((constructor)) static void attach_control(void)
 	control = memory;
 	self = &control->nodes[strtoul(node, NULL, 10) % PRELOAD_NODES_MAX];
 	self->is_loaded = true;
+}
+
+/* The delay is read again after each step, so that the end of a fault releases waiting calls. */
+static void wait_for_delay(const _Atomic int32_t *delay_ms)
+{
+	for (int64_t waited_ms = 0; waited_ms < *delay_ms; waited_ms += DELAY_STEP_MS)
+		nanosleep(&(struct timespec){ .tv_nsec = DELAY_STEP_MS * 1000000L }, NULL);
 }
 
 /* ---- the wall clock -------------------------------------------------------------------------- */
@@ -107,6 +119,14 @@ int connect_through_proxy(int fd, const struct sockaddr_in *to, socklen_t n)
 	return (int)syscall(SYS_connect, fd, &proxy, sizeof(proxy));
 }
 
+int getaddrinfo(const char *restrict host, const char *restrict service,
+		const struct addrinfo *restrict hints, struct addrinfo **restrict found)
+{
+	if (self)
+		wait_for_delay(&self->lookup_delay_ms);
+	return next_getaddrinfo ? next_getaddrinfo(host, service, hints, found) : EAI_AGAIN;
+}
+
 /* ---- the disk -------------------------------------------------------------------------------- */
 
 static int fail_with(int error)
@@ -115,9 +135,27 @@ static int fail_with(int error)
 	return -1;
 }
 
+/* Both wait out the disk's delay, and return its error or 0.  Reads are never delayed: a run's
+ * records are in the page cache, which serves them while a real disk hangs, too. */
+static int begin_write(void)
+{
+	if (!self)
+		return 0;
+	wait_for_delay(&self->write_delay_ms);
+	return self->disk_errno;
+}
+
+static int begin_sync(void)
+{
+	if (!self)
+		return 0;
+	wait_for_delay(&self->sync_delay_ms);
+	return self->disk_errno;
+}
+
 ssize_t pwritev(int fd, const struct iovec *chunks, int n, off_t at)
 {
-	int error = self ? self->disk_errno : 0;
+	int error = begin_write();
 	struct stat st;
 	off_t end = at;
 
@@ -142,7 +180,7 @@ static int sync_file(long call, int fd)
 {
 	struct stat st;
 
-	if (self && self->disk_errno == EIO)
+	if (begin_sync() == EIO)
 		return fail_with(EIO);
 	if (self && fstat(fd, &st) == 0 && preload_get_unsynced(self, st.st_ino) >= 0)
 		self->unsynced[st.st_ino % PRELOAD_FILES] = 0;
@@ -156,7 +194,7 @@ int fsync(int fd)
 
 int syncfs(int fd)
 {
-	if (self && self->disk_errno == EIO)
+	if (begin_sync() == EIO)
 		return fail_with(EIO);
 	for (int i = 0; self && i < PRELOAD_FILES; i++)
 		self->unsynced[i] = 0;
@@ -170,9 +208,15 @@ int fdatasync(int fd)
 
 int fallocate(int fd, int mode, off_t at, off_t n)
 {
-	int error = self ? self->disk_errno : 0;
+	int error = begin_write();
 
 	return error ? fail_with(error) : (int)syscall(SYS_fallocate, fd, mode, at, n);
+}
+
+int ftruncate(int fd, off_t size)
+{
+	(void)begin_write();
+	return (int)syscall(SYS_ftruncate, fd, size);
 }
 
 int statvfs(const char *restrict path, struct statvfs *restrict out)

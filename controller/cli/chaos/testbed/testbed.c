@@ -61,6 +61,24 @@ static int reserve_ports(struct testbed *bed)
 			FIRST_PORT);
 }
 
+/* A node passes the short form 127.1 to getaddrinfo like any name.  Unlike localhost, it needs no
+ * hosts file, and sends no client to ::1 first. */
+static struct str replace_addresses_by_names(struct arena *mem, struct str config)
+{
+	static const char address[] = "127.0.0.1:";
+	struct str line, named = STR("");
+
+	while (str_cut(&config, '\n', &line)) {
+		const char *rest = arena_printf(mem, "%.*s", (int)line.n, line.at).at, *at;
+		bool is_path = str_skip_prefix(&line, STR("log.dirs="));
+
+		for (; !is_path && (at = strstr(rest, address)); rest = at + strlen(address))
+			named = arena_printf(mem, "%s%.*s127.1:", named.at, (int)(at - rest), rest);
+		named = arena_printf(mem, "%s%s\n", named.at, rest);
+	}
+	return named;
+}
+
 static int append_options(struct local *l, const struct local_node *n,
 			  const struct testbed_conf *conf)
 {
@@ -68,6 +86,8 @@ static int append_options(struct local *l, const struct local_node *n,
 	struct str text;
 	enum err e = file_read_all(l->cli, n->config, &text);
 
+	if (!e && (conf->needs & FAULT_NEEDS_NAMES))
+		text = replace_addresses_by_names(&l->cli->mem, text);
 	if (!e && n->is_broker && (conf->needs & FAULT_NEEDS_DISKS))
 		text = arena_printf(&l->cli->mem, "%.*s" SCRUB_OPTIONS, (int)text.n, text.at);
 	for (; !e && options && *options; options++)
@@ -195,6 +215,10 @@ static int prepare_faults(struct testbed *bed, uint32_t needs)
 		describe_method(bed, "disks", prepare_disks(bed));
 	if (needs & FAULT_NEEDS_CLOCK)
 		describe_method(bed, "clocks", "a preloaded library");
+	if (needs & FAULT_NEEDS_DISK_DELAYS)
+		describe_method(bed, "disk delays", "a preloaded library");
+	if (needs & FAULT_NEEDS_NAMES)
+		describe_method(bed, "name lookups", "a preloaded library");
 	return CLI_OK;
 }
 
