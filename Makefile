@@ -64,7 +64,8 @@ PKGS += libcurl jose jansson rdkafka
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
 ifneq ($(filter e2e combined interop% upgrade pages packages perf% fuzz fuzz-save sim-chance format changed,$(GOALS)),)
-$(shell sh deploy/setup.sh build test $(if $(filter packages interop% perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) >&2)
+$(shell sh deploy/setup.sh build test $(if $(filter packages interop% perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) \
+	$(if $(filter perf-sick,$(GOALS)),sick) >&2)
 endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
 LACKS := $(strip $(shell for t in $(firstword $(CC)) pkg-config protoc protoc-c; do \
@@ -147,7 +148,7 @@ pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstr
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-mirror sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
 	quick changed test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror perf-share perf-sustained perf-metadata \
-	sim-balancer perf-balance \
+	sim-balancer perf-balance perf-sick \
 	interop-mirror arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -274,6 +275,12 @@ endif
 $(B)/tests/story/follower_test $(B)/tests/story/txn_test: $(LIBSIM)
 $(B)/tests/%: $(B)/obj/tests/%.o $(LIBS_ALL)
 	$(link)
+
+# Not among the tools, so that only perf-sick needs libfuse.
+$(B)/tests/perf/delayed_file: tests/perf/faulty/delayed_file.c
+	@mkdir -p $(@D)
+	$(call say,CC)
+	$(Q)$(CC) -std=gnu11 -D_GNU_SOURCE -O2 $(WARN) -o $@ $< -lfuse3
 
 tests: $(TESTS) ## build every C test program
 	@:
@@ -408,6 +415,8 @@ perf-share: all ## share groups: records per CPU second, latency, a held record;
 	BUILD=$(abspath $(B)) tests/perf/share.py
 perf-outage: all ## how long Java, librdkafka and franz-go wait for a paused or cut-off leader; needs root
 	BUILD=$(abspath $(B)) tests/perf/outage.py
+perf-sick: all $(B)/tests/perf/delayed_file $(B)/tests/perf/handover ## hung, slow and busy disks, and a slow network; needs root; ARGS=--help
+	BUILD=$(abspath $(B)) tests/perf/sick.py $(ARGS)
 perf-metrics: all tools ## what it costs to be watched, with 40,000 partitions and 1,000 groups
 	BUILD=$(abspath $(B)) tests/perf/metrics.py
 

@@ -3,6 +3,7 @@
 #   build  compiler and libraries       demo  what deploy/demo.sh runs     test  what tests/run.sh runs
 #   deb    what `make deb` needs        kafka what fetches and runs Apache Kafka, to compare with
 #   arm64  what `make arm64` needs      clients  Java, Go and a browser, for the tests that use them
+#   sick   what `make perf-sick` needs
 # Asks apt only when something is missing; as root, or through sudo.  Says nothing when all is there.
 # Optional packages that cannot be installed are no error: the tests that need them are skipped.
 set -eu
@@ -25,6 +26,7 @@ clients_optional="default-jdk-headless:javac maven:mvn golang-go:go
 
 deb="dpkg-dev"
 kafka="maven default-jre-headless"
+sick="libfuse3-dev xfsprogs e2fsprogs mount iproute2 default-jdk-headless:javac maven:mvn"
 arm64="gcc-aarch64-linux-gnu g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user"
 
 wanted=
@@ -37,8 +39,9 @@ for set in "$@"; do
 	clients) optional="$optional $clients_optional" ;;
 	deb) wanted="$wanted $deb" ;;
 	kafka) wanted="$wanted $kafka" ;;
+	sick) wanted="$wanted $sick" ;;
 	arm64) wanted="$wanted $arm64" ;;
-	*) echo "setup.sh: no such set: $set (build, demo, test, clients, deb, kafka, arm64)" >&2; exit 2 ;;
+	*) echo "setup.sh: no such set: $set (build, demo, test, clients, deb, kafka, sick, arm64)" >&2; exit 2 ;;
 	esac
 done
 

@@ -14,7 +14,7 @@ lower bound. The exit status is 1 if a record fails, is lost or duplicated, or i
 
 A client is `PROGRAM SERVERS NAME FEED [SETTING=VALUE]...`. It produces each line of its input,
 "PARTITION NUMBER", to the topic NAME and prints "acked LINE" or "failed ERROR". In the group NAME
-it consumes the topic FEED and prints "read LINE".
+it consumes the topic FEED and prints "read LINE". Java and librdkafka only produce if FEED is empty.
 """
 import argparse
 import collections
@@ -62,13 +62,17 @@ def read_settings(client: str) -> list[str]:
     return re.findall(r"`([\w.]+=\w+)`", row[1])
 
 
-def build_clients(folder: str) -> Commands:
-    """Compiles the clients into `folder`."""
+def build_java_and_librdkafka(folder: str) -> Commands:
     fetch.need("java", "javac")
     jars = f"{kafka_jars()}/*"
     subprocess.run(["javac", "-proc:none", "-cp", jars, "-d", folder, f"{fetch.APPS}/Steady.java"], check=True)
     return {"Java": ["java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{jars}:{folder}", "Steady"],
-            "librdkafka": fetch.python("confluent-kafka", "2.16.2", "steady.py"),
+            "librdkafka": fetch.python("confluent-kafka", "2.16.2", "steady.py")}
+
+
+def build_clients(folder: str) -> Commands:
+    """Compiles the clients into `folder`."""
+    return {**build_java_and_librdkafka(folder),
             "franz-go": [shutil.copy(fetch.go_program(fetch.franz_go(), "steady.go", "conf.go"), folder)]}
 
 

@@ -30,6 +30,7 @@ KAFKA_VERSION = "4.4.0"
 NODES = (1, 2, 3)
 KINDS = ("defaults", "tuned", "weir")
 BENCH = os.path.join(BUILD, "tests/perf/rdkafka_bench")
+ENDS_WITH_PARENT = ("setpriv", "--pdeathsig=KILL")    # a prefix for commands of the main thread
 QUIET_CORES = 0.3    # all servers together, before a round begins
 
 Settings = Mapping[str, object]
@@ -246,8 +247,8 @@ class Kafka(Peer):
 
     def spawn_java(self, node: int, *args: str) -> "subprocess.Popen[bytes]":
         with open(f"{self.dir}/{node}.out", "a") as out:
-            return subprocess.Popen(["java", f"-Dlog4j2.configurationFile={self.dir}/log4j2.properties", "-cp",
-                                     f"{self.jars}/*", *args, f"{self.dir}/{node}.properties"],
+            return subprocess.Popen([*ENDS_WITH_PARENT, "java", f"-Dlog4j2.configurationFile={self.dir}/log4j2.properties",
+                                     "-cp", f"{self.jars}/*", *args, f"{self.dir}/{node}.properties"],
                                     stdout=out, stderr=subprocess.STDOUT)
 
     def spawn_node(self, node: int) -> None:

@@ -31,7 +31,8 @@ public class Steady {
 			options.put(setting.split("=")[0], setting.split("=")[1]);
 		var consumer = new Thread(() -> consume(options, args[1], args[2]));
 		consumer.setDaemon(true);
-		consumer.start();
+		if (!args[2].isEmpty())
+			consumer.start();
 		var producer = new KafkaProducer<>(options, new StringSerializer(), new StringSerializer());
 		new BufferedReader(new InputStreamReader(System.in)).lines().forEach(line -> producer.send(
 			new ProducerRecord<>(args[1], Integer.valueOf(line.split(" ")[0]), null, line),

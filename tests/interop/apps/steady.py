@@ -33,7 +33,7 @@ def poll_deliveries():
 
 # The other two clients are idempotent by default. Without it a retry may duplicate records.
 producer = Producer({**OPTIONS, "enable.idempotence": True})
-for task in consume, poll_deliveries:
+for task in (consume, poll_deliveries) if FEED else (poll_deliveries,):
     threading.Thread(target=task, daemon=True).start()
 for line in sys.stdin:
     producer.produce(NAME, line.strip(), partition=int(line.split()[0]), on_delivery=report_delivery)

@@ -1,0 +1,1 @@
+"""The disks, the network, the clusters and the stories of tests/perf/sick.py."""
