@@ -13,6 +13,7 @@
 #include "common/env/files_posix.h"
 #include "common/env/options_file.h"
 #include "common/meta/config/dynamic_conf.h"
+#include "common/net/log_writer.h"
 #include "common/net/loop.h"
 #include "common/net/service.h"
 #include "controller/server/boot.h"
@@ -151,6 +152,7 @@ static int run(struct resolved *r, const struct options *o)
 
 	(void)snprintf(name, sizeof(name), "controller-%d", r->node.id);
 	log_set_name(name);
+	log_writer_start();
 	log_follow(o->log_level);
 	if ((e = loops_new(&lo, &p.loops)) != ERR_OK)
 		return complain(err_text(e));
@@ -198,6 +200,7 @@ static void on_signal(void *arg, int signo)
 
 	if (p->is_leaving || p->has_failed) {
 		log_warn("controller", "stopped at once", F_I64("signal", signo));
+		(void)log_writer_flush();
 		_exit(p->has_failed);
 	}
 	p->is_leaving = true;
@@ -226,6 +229,7 @@ static void on_failed(void *arg)
 
 static int complain(const char *why)
 {
+	(void)log_writer_flush(); /* the message may refer to the last line */
 	server_print_error("weir-controller", why);
 	return 1;
 }

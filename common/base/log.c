@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/log_level.h"
+#include "common/base/log_output.h"
 #include "common/base/log_repeat.h"
 #include "common/base/redact.h"
 #include "common/base/text.h"
@@ -26,13 +27,14 @@ struct ring_line {
 	char at[RING_LINE_MAX];
 };
 
-/* The sink: the one mutable global of the tree. */
+/* The sink, shared by all threads. */
 static struct {
 	_Atomic int level, area[LOG_AREAS_MAX]; /* of an area 0: as all, else its level + 1 */
 	struct log_levels configured;           /* by the last log_set_levels */
 	char name[NAME_MAX_BYTES];
 	void (*sink)(void *arg, const char *line, size_t n);
 	void *arg;
+	const struct log_output *output; /* NULL: the thread that logs writes */
 	_Atomic uint32_t next;
 	struct ring_line ring[RING_LINES];
 	atomic_flag busy; /* of repeats; held for some comparisons at most */
@@ -84,6 +86,11 @@ void log_set_sink(void (*sink)(void *arg, const char *line, size_t n), void *arg
 {
 	out.sink = sink;
 	out.arg = arg;
+}
+
+void log_set_output(const struct log_output *output)
+{
+	out.output = output;
 }
 
 void log_write(enum log_level level, const char *sub, const char *msg, const struct log_field *f,
@@ -180,6 +187,8 @@ void log_dump_ring(void)
 {
 	uint32_t end = atomic_load_explicit(&out.next, memory_order_acquire);
 
+	if (out.output)
+		out.output->prepare_crash();
 	for (uint32_t i = end > RING_LINES ? end - RING_LINES : 0; i != end; i++) {
 		struct ring_line *l = &out.ring[i % RING_LINES];
 
@@ -274,6 +283,8 @@ static void emit(const char *line, size_t n)
 {
 	if (out.sink)
 		out.sink(out.arg, line, n);
+	else if (out.output)
+		out.output->write(line, n);
 	else if (write(STDERR_FILENO, line, n) < 0)
 		return; /* nobody is left to tell */
 }

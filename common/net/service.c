@@ -2,8 +2,10 @@
 #include "common/net/service.h"
 
 #include "common/base/log.h"
+#include "common/net/log_writer.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -67,4 +69,22 @@ static void look(void *service)
 void service_stopping(void)
 {
 	tell("STOPPING=1\nSTATUS=handing over");
+}
+
+static void *exit_later(void *seconds)
+{
+	for (unsigned left = (unsigned)(uintptr_t)seconds; left > 0;)
+		left = sleep(left);
+	log_error("files", "the shutdown timed out, probably on a hung disk: the next start "
+			   "recovers the logs as after a kill");
+	(void)log_writer_flush();
+	_exit(1);
+}
+
+void service_limit_stop(unsigned seconds)
+{
+	pthread_t thread;
+
+	if (pthread_create(&thread, NULL, exit_later, (void *)(uintptr_t)seconds) == 0)
+		pthread_detach(thread);
 }

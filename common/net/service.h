@@ -20,3 +20,6 @@ struct service {
  * to be ready keeps others waiting. */
 void service_begin(struct service *, struct env *, int64_t max_ms);
 void service_stopping(void);
+/* Ends the process with exit code 1 if it still runs after so many seconds: a clean stop waits for
+ * every job, and those of a hung disk never end.  The earliest limit counts. */
+void service_limit_stop(unsigned seconds);

@@ -1,0 +1,9 @@
+/* log_output.h - lets a server write its log lines to stderr on another thread. */
+#pragma once
+#include "common/base/base.h"
+
+struct log_output {
+	void (*write)(const char *line, size_t n); /* any thread */
+	void (*prepare_crash)(void); /* before an ASSERT writes to stderr directly */
+};
+void log_set_output(const struct log_output *); /* before other threads log */
