@@ -103,11 +103,50 @@ static enum err posix_open(struct env *env, const char *path, unsigned flags, st
 	return ERR_OK;
 }
 
-static void posix_close(struct file *f)
+struct close_job {
+	struct job job;
+	struct file *file;
+};
+static _Thread_local const struct deferred_closes *deferred;
+
+void files_defer_closes(const struct deferred_closes *d)
+{
+	deferred = d;
+}
+
+static void close_file(struct file *f)
 {
 	if (close(f->fd) != 0)
 		(void)failed("close", path_of(f));
 	mem_free(CONTAINER_OF(f, struct posix_file, file));
+}
+
+static void run_close(struct job *job)
+{
+	close_file(CONTAINER_OF(job, struct close_job, job)->file);
+}
+
+static void finish_close(struct job *job)
+{
+	mem_free(CONTAINER_OF(job, struct close_job, job));
+}
+
+static void posix_close(struct file *f)
+{
+	struct close_job *j;
+	struct stat st;
+
+	if (!deferred || fstat(f->fd, &st) != 0 || st.st_nlink > 0) {
+		close_file(f);
+		return;
+	}
+	j = mem_alloc(sizeof(*j));
+	j->file = f;
+	j->job = (struct job){ .work = run_close,
+			       .done = finish_close,
+			       .disk = deferred->find_disk(deferred->arg, path_of(f)),
+			       .priority = JOB_BACKGROUND };
+	env_submit(deferred->env, &j->job);
 }
 
 /* Joins adjacent buffers: a follower's batches lie side by side in one response. */

@@ -1,6 +1,6 @@
 /* files_posix.h - struct files_ops on the kernel's files.
  *
- * Stateless and callable on any thread; the env argument is not used.  Failures are logged here
+ * Callable on any thread; the env argument is not used.  Failures are logged here
  * with path and errno, because the caller sees an enum err only. */
 #pragma once
 #include "common/env/env.h"
@@ -11,3 +11,12 @@ extern const struct files_ops files_posix;
  * or a log for it, and print into that.  What stands there instead can only be read, so that
  * printing still fails. */
 void files_open_standard(void);
+
+/* The last close of a deleted file frees its blocks, and waits for the disk. */
+struct deferred_closes {
+	struct env *env;
+	int (*find_disk)(const void *arg, const char *path); /* for struct job */
+	const void *arg;
+};
+/* From now on the calling thread, which is that actor's, leaves those to jobs.  NULL: no longer. */
+void files_defer_closes(const struct deferred_closes *);

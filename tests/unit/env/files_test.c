@@ -1,6 +1,7 @@
 /* The kernel's files behind the seam: whole writes, short reads, locks, trees, errors. */
 #include "common/env/files_posix.h"
 #include "tests/lib/test.h"
+#include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -241,4 +242,37 @@ TEST(descriptors_do_not_leak_into_children)
 		fclose(info);
 	EXPECT(cloexec);
 	file_put(f);
+}
+
+static struct job *submitted;
+
+static void keep_job(struct env *e, struct job *j)
+{
+	j->home = e;
+	submitted = j;
+}
+
+static int find_disk(const void *arg, const char *path)
+{
+	return strstr(path, arg) ? 3 : DISK_NONE;
+}
+
+TEST(an_actor_closes_a_deleted_file_in_a_job_of_its_disk)
+{
+	struct env actor = { .ops = &(struct env_ops){ .submit = keep_job } };
+	struct deferred_closes closes = { &actor, find_disk, "deleted" };
+	struct file *kept = open_new("kept"), *deleted = open_new("deleted");
+	int fd = deleted->fd;
+
+	EXPECT_OK(fs->unlink(NULL, in_tmp("deleted")));
+	files_defer_closes(&closes);
+	file_put(kept);
+	EXPECT(!submitted);
+	file_put(deleted);
+	files_defer_closes(NULL);
+	ASSERT(submitted);
+	EXPECT(submitted->disk == 3 && fcntl(fd, F_GETFD) >= 0);
+	submitted->work(submitted);
+	submitted->done(submitted);
+	EXPECT(fcntl(fd, F_GETFD) < 0);
 }
