@@ -131,6 +131,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	/* Before there are jobs, for which nobody would wait. */
 	if ((e = listen_all(p, why, cap)) || (e = http_server_start(b, &p->site, why, cap)))
 		return e;
+	dirs_set_serving(b->dirs, true);
 	checkpoints_start(p->checkpoints);
 	space_start(p->space);
 	trash_start(b->trash);
@@ -269,6 +270,7 @@ static void close_shards(struct boot *p, bool is_clean)
 	struct broker *b = &p->broker;
 	int64_t epoch = ctllink_broker_epoch(p->link);
 
+	dirs_set_serving(b->dirs, false);
 	checkpoints_stop(p->checkpoints);
 	space_stop(p->space);
 	trash_stop(b->trash);

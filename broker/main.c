@@ -11,6 +11,7 @@
 
 #include "broker/boot.h"
 #include "broker/boot_sizes.h"
+#include "broker/shard/dirs/dirs.h"
 #include "broker/shard/shard_image.h"
 #include "common/base/log_level.h"
 #include "common/base/redact.h"
@@ -18,11 +19,15 @@
 #include "common/env/files_posix.h"
 #include "common/env/options_file.h"
 #include "common/net/download.h"
+#include "common/net/log_writer.h"
 #include "common/net/loop.h"
 #include "common/net/service.h"
 
 /* A broker that waits for its controllers, or catches up, may do so for hours. */
 #define READY_WITHIN_MS 30000
+/* For closing the logs; with the controlled shutdown it stays below the units' TimeoutStopSec. */
+#define STOP_WITHIN_S 150
+#define STOP_STALLED_WITHIN_S 15
 
 static const char usage[] =
 	"usage: weir-broker CONFIG " SERVER_USAGE_FLAGS "\n"
@@ -31,12 +36,17 @@ static const char usage[] =
 	"server.properties with at least node.id, listeners, log.dirs and\n"
 	"controller.quorum.bootstrap.servers; --print-config has every option.\n" SERVER_USAGE_ENV;
 
+struct shard_closes {
+	struct mail mail;
+	struct deferred_closes closes;
+};
 struct process {
 	struct boot boot;
 	struct loops_options loops_options;
 	struct loops *loops;
 	struct service service;
 	char absolute_dirs[BROKER_DIRS_MAX][PATH_MAX];
+	struct shard_closes closes[BROKER_SHARDS_MAX];
 	int n_signals;
 	bool has_failed;
 };
@@ -70,8 +80,10 @@ int main(int argc, char **argv)
 		status = run(&process);
 	/* Requests may be half way between shards, and nobody is left to bring them to an end:
 	 * their memory is the kernel's to take. */
-	if (process.has_failed)
+	if (process.has_failed) {
+		(void)log_writer_flush();
 		_exit(status);
+	}
 	boot_free(&process.boot, status == 0 && process.n_signals == 1);
 	if (process.loops)
 		loops_free(process.loops);
@@ -157,11 +169,44 @@ static int run(struct process *p)
 
 	snprintf(name, sizeof(name), "broker-%d", p->boot.conf.node_id);
 	log_set_name(name);
+	log_writer_start();
 	log_follow(p->boot.conf.dynamic.log_level);
 	status = set_up(p);
 	if (status == 0)
 		loops_run(p->loops);
+	files_defer_closes(NULL);
 	return p->has_failed ? 1 : status;
+}
+
+static void limit_stop(const struct process *p, int32_t handover_ms)
+{
+	bool is_stalled = dirs_is_any_stalled(p->boot.broker.dirs);
+
+	service_limit_stop((unsigned)(handover_ms / 1000 +
+				      (is_stalled ? STOP_STALLED_WITHIN_S : STOP_WITHIN_S)));
+}
+
+/* The longest match: one log directory may be mounted inside another. */
+static int find_disk(const void *arg, const char *path)
+{
+	const struct dirs *dirs = arg;
+	size_t longest = 0;
+	int found = -1;
+
+	for (int i = 0; i < dirs->n; i++) {
+		size_t n = strlen(dirs->v[i].path);
+
+		if (n > longest && strncmp(path, dirs->v[i].path, n) == 0 && path[n] == '/') {
+			longest = n;
+			found = i;
+		}
+	}
+	return dirs_get_disk(found);
+}
+
+static void defer_closes(struct mail *m)
+{
+	files_defer_closes(&CONTAINER_OF(m, struct shard_closes, mail)->closes);
 }
 
 static void on_failed(void *arg)
@@ -169,6 +214,7 @@ static void on_failed(void *arg)
 	struct process *p = arg;
 
 	p->has_failed = true;
+	limit_stop(p, 0);
 	boot_stop_now(&p->boot);
 	loops_stop(p->loops);
 }
@@ -193,8 +239,15 @@ static int set_up(struct process *p)
 	p->boot.broker.failed = on_failed;
 	p->boot.broker.failed_arg = p;
 	if (boot_start(&p->boot, env, o.n_actors, why, sizeof(why))) {
+		(void)log_writer_flush(); /* the message may refer to the last line */
 		server_print_error("error", why);
 		return 1;
+	}
+	for (int i = 0; i < o.n_actors; i++) {
+		p->closes[i].mail.fn = defer_closes;
+		p->closes[i].closes =
+			(struct deferred_closes){ env[i], find_disk, p->boot.broker.dirs };
+		env_post(env[i], &p->closes[i].mail);
 	}
 	p->service = (struct service){ .is_ready = is_ready,
 				       .arg = p,
@@ -218,10 +271,12 @@ static void on_signal(void *arg, int signo)
 
 	if (p->n_signals++ > 0) {
 		log_warn("broker", "stopped without controlled shutdown", F_I64("signal", signo));
+		(void)log_writer_flush();
 		_exit(0);
 	}
 	log_info("broker", "stopping: moving leaders away", F_I64("signal", signo));
 	service_stopping();
+	limit_stop(p, p->boot.conf.shutdown_timeout_ms); /* a shard may hang in an append */
 	boot_stop(&p->boot, on_stopped, p);
 }
 
@@ -229,5 +284,6 @@ static void on_stopped(void *arg)
 {
 	struct process *p = arg;
 
+	limit_stop(p, 0);
 	loops_stop(p->loops);
 }

@@ -26,6 +26,7 @@
 #include "common/base/mark.h"
 #include "common/base/text.h"
 #include "common/base/uuid_pb.h"
+#include "common/env/secret_watch.h"
 #include "common/wire/kerr.h"
 
 /* The controller answers a registration when it is on its disk.  Backoff between attempts; and how
@@ -85,7 +86,8 @@ struct ctllink *ctllink_new(struct shard *zero)
 	timer_init(&l->retry, dial, l);
 	timer_init(&l->heartbeat, on_heartbeat_timer, l);
 	timer_init(&l->shutdown, on_shutdown_timer, l);
-	seen_open(&l->seen, l->broker);
+	ctllink_meta_init(l);
+	l->secret_watch = secret_watch_start(l->env, &zero->secret);
 	ctllink_init_probes(l);
 	ctllink_ask_init(l);
 	return l;
@@ -100,6 +102,7 @@ void ctllink_free(struct ctllink *l)
 	pulse_free(l->pulse);
 	isolation_free(l->isolation);
 	ctllink_meta_free(l);
+	secret_watch_free(l->secret_watch);
 	arena_fini(&l->arena);
 	arena_fini(&l->beat_arena);
 	mem_free(l);
@@ -118,6 +121,7 @@ void ctllink_stop(struct ctllink *l)
 	timer_clear(l->env, &l->retry);
 	timer_clear(l->env, &l->heartbeat);
 	timer_clear(l->env, &l->shutdown);
+	timer_clear(l->env, &l->hold);
 	seen_stop(&l->seen);
 	ctllink_ask_stop(l);
 }
@@ -405,7 +409,7 @@ static void registered(void *arg, enum err e, const ProtobufCMessage *m)
 	l->heard_us = env_mono_us(l->env);
 	l->state = CTL_REGISTERED;
 	if (l->broker_epoch != r->registered_broker->broker_epoch)
-		dirs_registered(l->broker->dirs, r->registered_broker->broker_epoch);
+		seen_register(&l->seen, r->registered_broker->broker_epoch);
 	l->broker_epoch = r->registered_broker->broker_epoch;
 	l->sent_applied = -1;
 	log_info("controller", "registered", F_I64("broker_epoch", l->broker_epoch),
@@ -505,7 +509,9 @@ static bool accept_cluster(struct ctllink *l, const char *cluster_id)
 		return true;
 	memcpy(l->broker->cluster_id, cluster_id,
 	       size_min(strlen(cluster_id), CLUSTER_ID_TEXT - 1));
-	return dirs_adopt_cluster(l->env, l->broker->dirs, c, cluster_id) == ERR_OK;
+	if (!own[0])
+		memcpy(l->broker->dirs->cluster_id, l->broker->cluster_id, CLUSTER_ID_TEXT);
+	return true;
 }
 
 /* ---- heartbeats ------------------------------------------------------------------------------ */

@@ -46,6 +46,10 @@ struct ctllink {
 	struct image *snapshot; /* one being received */
 	bool is_published;
 	struct seen seen;
+	struct timer hold; /* set while the image waits for its position to be saved */
+	int64_t hold_until_us;
+	int64_t hold_window_us, hold_left_us; /* when the allowance for that is renewed; its rest */
+	struct secret_watch *secret_watch;
 	int64_t break_offset;     /* of the last image that came without proof; 0: dealt with */
 	int64_t behind_logged_us; /* that the controllers lack metadata; 0: not since registering */
 	/* questions and ISR proposals (requests.c) */
@@ -82,6 +86,7 @@ void ctllink_look_end(struct ctllink *);
 void ctllink_restart(struct ctllink *); /* closes the connection and dials again */
 /* Leaves a controller whose metadata, which ends at `offset`, does not continue ours. */
 void ctllink_refuse_history(struct ctllink *, int64_t offset);
+void ctllink_meta_init(struct ctllink *);
 void ctllink_meta_applied(struct ctllink *); /* some shard's `applied` moved */
 void ctllink_meta_push(struct ctllink *, const Weir__MetadataBatch *);
 void ctllink_meta_free(struct ctllink *);

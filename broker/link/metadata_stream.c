@@ -6,13 +6,19 @@
  *
  * A snapshot must continue the history that this broker has seen (common/meta/history.h).  One that
  * contradicts it is refused.  One that cannot prove it counts as a break: the shards adopt it, but
- * delete nothing because of what it lacks. */
+ * delete nothing because of what it lacks.
+ *
+ * An image reaches the shards when its position is saved (seen_position.h).  The connection is
+ * paused meanwhile, so that no response overtakes the metadata before it.  The wait is limited,
+ * because a broker whose disks all hang must still learn that it has lost its leaderships. */
 #include <stdatomic.h>
 
 #include "broker/link/link_priv.h"
 #include "common/base/log.h"
 
 #define RECOVERY_EPOCHS 1000 /* every version of `weir quorum recover` skips at least so many */
+#define HOLD_WINDOW_US 1000000
+#define HOLD_US_MAX 250000 /* in one window */
 
 static void fold(struct image *, const Weir__MetadataBatch *);
 static void take_snapshot(struct ctllink *, struct image *);
@@ -102,22 +108,77 @@ void ctllink_meta_applied(struct ctllink *l)
 		return;
 	l->break_offset = 0;
 	l->seen.is_exact = !atomic_load(&l->broker->has_unexplained_replicas);
-	seen_save(&l->seen, l->broker_epoch);
+	seen_save(&l->seen);
+}
+
+static void publish_image(struct ctllink *l)
+{
+	for (int i = 0; i < l->broker->n_shards; i++)
+		shard_publish(l->broker->shards[i], image_get(l->image));
+}
+
+static void end_hold(void *arg)
+{
+	struct ctllink *l = arg;
+
+	l->hold_left_us = l->hold_until_us - env_mono_us(l->env);
+	timer_clear(l->env, &l->hold);
+	publish_image(l);
+	rpc_pause(l->rpc, false);
+}
+
+static bool is_recorded(const struct ctllink *l)
+{
+	return seen_is_registered(&l->seen) && seen_is_saved(&l->seen);
+}
+
+static void offer_image(struct ctllink *l)
+{
+	int64_t now_us = env_mono_us(l->env);
+
+	/* Until the image holds this very process, what it says of us is about an earlier life. */
+	if (!l->is_published && !(is_ours(l) && seen_is_registered(&l->seen)))
+		return;
+	l->is_published = true;
+	if (now_us >= l->hold_window_us) {
+		l->hold_window_us = now_us + HOLD_WINDOW_US;
+		l->hold_left_us = HOLD_US_MAX;
+	}
+	if (is_recorded(l) || l->hold_left_us < 1000) {
+		publish_image(l);
+		return;
+	}
+	l->hold_until_us = now_us + l->hold_left_us;
+	timer_after_ms(l->env, &l->hold, l->hold_left_us / 1000);
+	rpc_pause(l->rpc, true);
+}
+
+static void on_seen_progress(struct seen *seen)
+{
+	struct ctllink *l = CONTAINER_OF(seen, struct ctllink, seen);
+
+	if (!l->is_published && l->image)
+		offer_image(l);
+	else if (l->hold.set && is_recorded(l))
+		end_hold(l);
+}
+
+void ctllink_meta_init(struct ctllink *l)
+{
+	timer_init(&l->hold, end_hold, l);
+	seen_open(&l->seen, l->broker, on_seen_progress);
 }
 
 static void adopt(struct ctllink *l, struct image *im)
 {
+	if (l->hold.set) /* this one came on a new connection */
+		end_hold(l);
 	image_put(l->image);
 	l->image = im;
 	l->behind_logged_us = 0;
 	l->seen.position = history_position_of(im);
-	seen_save(&l->seen, l->broker_epoch);
-	/* Until the image holds this very process, what it says of us is about an earlier life. */
-	if (!l->is_published && !is_ours(l))
-		return;
-	l->is_published = true;
-	for (int i = 0; i < l->broker->n_shards; i++)
-		shard_publish(l->broker->shards[i], image_get(im));
+	seen_save(&l->seen);
+	offer_image(l);
 }
 
 static bool is_ours(const struct ctllink *l)

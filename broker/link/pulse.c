@@ -4,6 +4,7 @@
 #include "broker/link/pulse.h"
 
 #include "cluster/rpc.pb-c.h"
+#include "common/env/secret_watch.h"
 #include "common/rpc/rpc.h"
 
 struct pulse {
@@ -12,6 +13,7 @@ struct pulse {
 	int64_t broker_epoch;
 	struct rpc *rpc; /* NULL: the next tick dials */
 	struct rpc_self self;
+	struct secret_watch *secret_watch;
 	bool is_up;
 	struct timer tick;
 };
@@ -40,14 +42,17 @@ struct pulse *pulse_new(struct broker *b)
 	p = mem_alloc(sizeof(*p));
 	p->home = b->shards[b->n_shards - 1];
 	p->self = (struct rpc_self){ &p->home->secret, b->conf->node_id, false };
+	p->secret_watch = secret_watch_start(p->home->env, &p->home->secret);
 	timer_init(&p->tick, on_tick, p);
 	return p;
 }
 
 void pulse_free(struct pulse *p)
 {
-	if (p)
-		hang_up(p);
+	if (!p)
+		return;
+	hang_up(p);
+	secret_watch_free(p->secret_watch);
 	mem_free(p);
 }
 

@@ -12,6 +12,7 @@
 #define RETRY_MS 10000
 
 static void on_timer(void *arg);
+static void start_write(struct seen_dir *);
 
 static int64_t hash_cluster(const char *cluster_id)
 {
@@ -19,12 +20,16 @@ static int64_t hash_cluster(const char *cluster_id)
 }
 
 /* The highest position counts: some directory may be new, or restored from a copy. */
-void seen_open(struct seen *s, struct broker *b)
+void seen_open(struct seen *s, struct broker *b, void (*on_progress)(struct seen *))
 {
 	const struct dirs *dirs = b->dirs;
 
-	*s = (struct seen){ .broker = b, .env = b->shards[0]->env };
-	timer_init(&s->timer, on_timer, s);
+	*s = (struct seen){ .broker = b, .env = b->shards[0]->env, .on_progress = on_progress };
+	s->wanted.broker_epoch = -1;
+	for (int i = 0; i < dirs->n; i++) {
+		s->dirs[i] = (struct seen_dir){ .seen = s, .dir = i, .written = s->wanted };
+		timer_init(&s->dirs[i].timer, on_timer, &s->dirs[i]);
+	}
 	for (int i = 0; i < dirs->n; i++) {
 		struct position_file f;
 		enum err e = atomic_load(&dirs->v[i].offline)
@@ -45,86 +50,181 @@ void seen_open(struct seen *s, struct broker *b)
 	b->seen_at_start = s->position;
 }
 
-static void write_files(struct seen *s)
+static bool is_offline(const struct seen_dir *d)
 {
-	const struct history_position *p = &s->position;
-	struct dirs *dirs = s->broker->dirs;
-	struct position_file f = { hash_cluster(s->broker->cluster_id),
-				   s->broker_epoch,
-				   p->offset,
-				   p->epoch,
-				   p->term_id,
-				   p->highest_epoch,
-				   p->next_producer_id };
-
-	s->must_retry = false;
-	for (int i = 0; i < dirs->n; i++)
-		if (s->files[i] ? !atomic_load(&dirs->v[i].offline) : dirs_check(dirs, i))
-			s->must_retry |= position_file_write(s->env, dirs->v[i].path, &s->files[i],
-							     &f) != ERR_OK;
+	return atomic_load(&d->seen->broker->dirs->v[d->dir].offline);
 }
 
-void seen_save(struct seen *s, int64_t broker_epoch)
+static void schedule_timer(struct seen_dir *d, int64_t ms)
 {
-	s->broker_epoch = s->is_exact ? broker_epoch : -1;
-	write_files(s);
-	if (!s->timer.set && !s->is_stopped)
-		timer_after_ms(s->env, &s->timer, SYNC_AFTER_MS);
+	struct env *env = d->seen->env;
+
+	if (!d->seen->is_stopped &&
+	    (!d->timer.set || d->timer.at_us > env_mono_us(env) + ms * 1000))
+		timer_after_ms(env, &d->timer, ms);
+}
+
+static void write_state(struct job *job)
+{
+	struct seen_dir *d = CONTAINER_OF(job, struct seen_dir, write_job);
+	const struct broker *b = d->seen->broker;
+
+	d->has_failed = !dirs_record_identity(b->dirs, d->dir, b->conf->node_id);
+	if (d->writing.broker_epoch != d->written.broker_epoch)
+		dirs_record_epoch(b->dirs, d->dir, d->writing.broker_epoch);
+	if (d->writing.file.offset > 0 &&
+	    (d->opened ? !is_offline(d) : dirs_check(b->dirs, d->dir)))
+		d->has_failed |= position_file_write(job->home, b->dirs->v[d->dir].path, &d->opened,
+						     &d->writing.file) != ERR_OK;
+}
+
+static void finish_write(struct job *job)
+{
+	struct seen_dir *d = CONTAINER_OF(job, struct seen_dir, write_job);
+	struct seen *s = d->seen;
+
+	d->is_writing = false;
+	d->written = d->writing;
+	d->must_retry = d->has_failed;
+	d->is_dirty = true;
+	if (!d->file) /* once, because the sync job reads it */
+		d->file = d->opened;
+	atomic_store(&s->broker->dirs->v[d->dir].seen_offset, d->written.file.offset);
+	schedule_timer(d, SYNC_AFTER_MS);
+	if (d->written.version != s->wanted.version)
+		start_write(d);
+	if (!s->is_stopped)
+		s->on_progress(s);
+}
+
+/* Metadata waits for this write, so it must not queue behind thousands of syncs or openings. */
+static void start_write(struct seen_dir *d)
+{
+	if (d->is_writing || is_offline(d))
+		return;
+	d->is_writing = true;
+	d->writing = d->seen->wanted;
+	d->write_job = (struct job){ .work = write_state,
+				     .done = finish_write,
+				     .disk = dirs_get_disk(d->dir),
+				     .priority = JOB_READ };
+	env_submit(d->seen->env, &d->write_job);
+	schedule_timer(d, SYNC_AFTER_MS);
+}
+
+static void start_writes(struct seen *s)
+{
+	s->wanted.version++;
+	for (int i = 0; i < s->broker->dirs->n; i++)
+		start_write(&s->dirs[i]);
+}
+
+void seen_register(struct seen *s, int64_t broker_epoch)
+{
+	atomic_store(&s->broker->dirs->broker_epoch, broker_epoch);
+	s->wanted.broker_epoch = broker_epoch;
+	start_writes(s);
+}
+
+void seen_save(struct seen *s)
+{
+	const struct history_position *p = &s->position;
+
+	s->wanted.file = (struct position_file){ hash_cluster(s->broker->cluster_id),
+						 s->is_exact ? s->wanted.broker_epoch : -1,
+						 p->offset,
+						 p->epoch,
+						 p->term_id,
+						 p->highest_epoch,
+						 p->next_producer_id };
+	start_writes(s);
+}
+
+static bool is_awaited(const struct seen_dir *d)
+{
+	return d->is_writing && !is_offline(d) && !dirs_is_stalled(d->seen->broker->dirs, d->dir);
+}
+
+bool seen_is_registered(const struct seen *s)
+{
+	for (const struct seen_dir *d = s->dirs; d < s->dirs + s->broker->dirs->n; d++)
+		if (d->written.broker_epoch != s->wanted.broker_epoch && is_awaited(d))
+			return false;
+	return true;
+}
+
+bool seen_is_saved(const struct seen *s)
+{
+	bool is_any_awaited = false;
+
+	for (const struct seen_dir *d = s->dirs; d < s->dirs + s->broker->dirs->n; d++) {
+		if (d->written.version == s->wanted.version && !d->must_retry && !is_offline(d))
+			return true;
+		is_any_awaited |= is_awaited(d);
+	}
+	return !is_any_awaited;
 }
 
 /* The logs and checkpoints find out for themselves whether a disk has failed. */
-static void sync_files(struct job *job)
+static void sync_file(struct job *job)
 {
-	struct seen *s = CONTAINER_OF(job, struct seen, job);
-	struct dirs *dirs = s->broker->dirs;
+	struct seen_dir *d = CONTAINER_OF(job, struct seen_dir, sync_job);
+	struct dirs *dirs = d->seen->broker->dirs;
+	struct env *env = d->seen->env;
 
-	for (int i = 0; i < dirs->n; i++) {
-		struct file *f = s->syncing[i];
-
-		if (f && !atomic_load(&dirs->v[i].offline) && f->ops->sync(f) == ERR_OK &&
-		    !s->is_name_synced[i] && dirs_check(dirs, i))
-			s->is_name_synced[i] =
-				s->env->files->sync_dir(s->env, dirs->v[i].path) == ERR_OK;
-	}
+	if (!is_offline(d) && d->file->ops->sync(d->file) == ERR_OK && !d->is_name_synced &&
+	    dirs_check(dirs, d->dir))
+		d->is_name_synced = env->files->sync_dir(env, dirs->v[d->dir].path) == ERR_OK;
 }
 
-static void on_synced(struct job *job)
+static void finish_sync(struct job *job)
 {
-	struct seen *s = CONTAINER_OF(job, struct seen, job);
+	struct seen_dir *d = CONTAINER_OF(job, struct seen_dir, sync_job);
 
-	s->is_syncing = false;
-	if (s->must_retry && !s->timer.set && !s->is_stopped)
-		timer_after_ms(s->env, &s->timer, RETRY_MS);
+	d->is_syncing = false;
+	if (d->is_dirty)
+		schedule_timer(d, SYNC_AFTER_MS);
+}
+
+static void start_sync(struct seen_dir *d)
+{
+	d->is_dirty = false;
+	if (!d->file)
+		return;
+	d->is_syncing = true;
+	d->sync_job = (struct job){ .work = sync_file,
+				    .done = finish_sync,
+				    .disk = dirs_get_disk(d->dir) };
+	env_submit(d->seen->env, &d->sync_job);
 }
 
 static void on_timer(void *arg)
 {
-	struct seen *s = arg;
+	struct seen_dir *d = arg;
 
-	if (s->is_syncing) {
-		timer_after_ms(s->env, &s->timer, SYNC_AFTER_MS);
-		return;
-	}
-	if (s->must_retry)
-		write_files(s);
-	memcpy(s->syncing, s->files, sizeof(s->syncing));
-	s->is_syncing = true;
-	s->job = (struct job){ .work = sync_files, .done = on_synced };
-	env_submit(s->env, &s->job);
+	if (d->is_dirty && !d->is_syncing)
+		start_sync(d);
+	else if (d->must_retry)
+		start_write(d);
+	if (d->is_writing || d->must_retry)
+		schedule_timer(d, d->is_writing ? SYNC_AFTER_MS : RETRY_MS);
+	d->seen->on_progress(d->seen); /* the directory may have stalled */
 }
 
 void seen_stop(struct seen *s)
 {
 	s->is_stopped = true;
-	timer_clear(s->env, &s->timer);
+	for (int i = 0; i < s->broker->dirs->n; i++)
+		timer_clear(s->env, &s->dirs[i].timer);
 }
 
 /* Before the clean-shutdown marker, which makes the position count as exact after a power loss. */
 void seen_close(struct seen *s)
 {
 	seen_stop(s);
-	memcpy(s->syncing, s->files, sizeof(s->syncing));
-	sync_files(&s->job);
-	for (int i = 0; i < BROKER_DIRS_MAX; i++)
-		file_put(s->files[i]);
+	for (struct seen_dir *d = s->dirs; d < s->dirs + s->broker->dirs->n; d++) {
+		if (d->file)
+			sync_file(&d->sync_job);
+		file_put(d->file);
+	}
 }

@@ -58,6 +58,7 @@ void partition_load(struct job *job)
 		j->err = ERR_LOCKED;
 		return;
 	}
+	j->has_begun = true;
 	if (!(j->err = second_copy_vacate(job->home, dirs, j->p->dir, j->p->dir_name)))
 		j->err = claim(j);
 	dirs_name_give(dirs, j->p->dir_name);

@@ -5,7 +5,7 @@
  *                  -> open_tick again, when there is room or the name is free
  *
  * `applied` (shard_note_applied) waits for openings: the controller counts a topic as created on
- * this broker only when its logs can be written. */
+ * this broker only when its logs can be written.  It does not wait for a full or stalled disk. */
 #include "broker/shard/partition_open.h"
 
 #include <stdatomic.h>
@@ -34,6 +34,7 @@
 #define CLAIM_AGAIN_MS_MAX 100
 /* So long a namesake waits for the checkpoints to forget the one that was dropped. */
 #define FORGOTTEN_MS_MAX 2000
+#define STALL_WAIT_MS 3000 /* for a name that a job on another, stalled disk may hold */
 #define ROOM_AGAIN_MS 1000
 #define OPEN_BYTES_MIN (256 << 10) /* of the reserve: enough to retry an opening */
 
@@ -41,6 +42,7 @@ static struct partition *partition_new(struct shard *, const struct image_topic 
 static void open_done(struct job *);
 static void open_tick(void *arg);
 static void open_end(struct open_job *);
+static void start_serving(struct partition *);
 static void look_again(struct open_job *, enum open_state, int64_t after_ms);
 static struct dirs_row *found_for(const struct partition *);
 static struct open_job *open_job_new(struct partition *, struct dirs_row *found);
@@ -191,6 +193,7 @@ static struct open_job *open_job_new(struct partition *p, struct dirs_row *found
 		j->stray_id = prng_uuid(&s->env->prng);
 	}
 	j->is_of_before = s->image_before == 0;
+	j->image_offset = s->image->offset;
 	j->since_ms = env_mono_ms(s->env);
 	j->pause_ms = CLAIM_AGAIN_MS;
 	j->job = (struct job){ .work = partition_load, .done = open_done };
@@ -208,11 +211,17 @@ static void open_job_free(struct partition *p)
 		arena_fini(&p->shard->open_jobs);
 }
 
-static bool was_dropped_lately(struct shard *s)
+/* The other log directories count too, because the replica may move there. */
+static bool was_dropped_lately(const struct partition *p)
 {
-	int64_t dropped_ms = atomic_load(&s->broker->dropped_ms);
+	const struct broker *b = p->shard->broker;
+	int64_t dropped_ms = atomic_load(&b->dropped_ms);
 
-	return dropped_ms != 0 && dropped_ms >= atomic_load(&s->broker->checkpointed_ms);
+	for (int i = 0; dropped_ms != 0 && i < b->dirs->n; i++)
+		if (dropped_ms >= atomic_load(&b->dirs->v[i].checkpointed_ms) &&
+		    (i == p->dir || !dirs_is_stalled(b->dirs, i)))
+			return true;
+	return false;
 }
 
 /* As found at the start.  What was open since is forgotten by them after its drop. */
@@ -228,10 +237,14 @@ static bool must_wait(struct open_job *j)
 {
 	const struct partition *p = j->p;
 	struct shard *s = p->shard;
+	const struct dir *dir = &s->broker->dirs->v[p->dir];
 
+	/* A start takes a replica that the saved metadata position lacks for a removed one. */
+	if (atomic_load(&dir->seen_offset) < j->image_offset && !atomic_load(&dir->offline))
+		return true;
 	if (map_find(&s->leaving, partition_key(p->topic_id, p->number)))
 		return true;
-	if (is_in_checkpoints(j) || !was_dropped_lately(s) ||
+	if (is_in_checkpoints(j) || !was_dropped_lately(p) ||
 	    env_mono_ms(s->env) - j->since_ms > FORGOTTEN_MS_MAX)
 		return false;
 	checkpoints_hurry(s->broker);
@@ -277,6 +290,62 @@ static struct partition *partition_new(struct shard *s, const struct image_topic
 
 /* ---- the steps, on the shard ----------------------------------------------------------------- */
 
+static bool is_usable(const struct dirs *dirs, int dir)
+{
+	return dir >= 0 && !atomic_load(&dirs->v[dir].offline) && !dirs_is_stalled(dirs, dir);
+}
+
+/* A new replica's log directory turned out to be gone or stalled before anything was made in it.
+ * True: another job has replaced this one. */
+static bool place_elsewhere(struct open_job *j)
+{
+	struct partition *p = j->p;
+	struct dirs *dirs = p->shard->broker->dirs;
+	int dir = dirs_place(dirs);
+	struct open_job *next;
+
+	if (j->found || j->is_staged || j->has_begun || is_usable(dirs, p->dir) ||
+	    !is_usable(dirs, dir))
+		return false;
+	atomic_fetch_sub(&dirs->v[p->dir].n_partitions, 1);
+	atomic_fetch_add(&dirs->v[dir].n_partitions, 1);
+	p->dir = dir;
+	next = open_job_new(p, NULL);
+	next->is_of_before = j->is_of_before;
+	next->options.leader_epoch = j->options.leader_epoch;
+	p->shard->n_open_jobs--;
+	look_again(next, OPEN_WAITS, 0);
+	return true;
+}
+
+/* `applied` has not waited for this log, so the replica may have been elected meanwhile.  It must
+ * not lead before the controller knows that records are missing. */
+static void report_late_damage(struct open_job *j, enum replica_report_of of)
+{
+	struct partition *p = j->p;
+
+	j->log = NULL;
+	p->state = PARTITION_OPENING;
+	dirs_unsettle(p->shard->broker->dirs, p->dir); /* a stop would not close the log */
+	delay_applied(p);
+	p->opening_before = p->shard->image->offset;
+	replica_report_lost(p, of);
+	look_again(j, OPEN_REPORTS, CLAIM_AGAIN_MS);
+}
+
+static void await_report(struct open_job *j)
+{
+	struct partition *p = j->p;
+
+	if (!p->is_dropped && !list_empty(&p->opening)) {
+		look_again(j, OPEN_REPORTS, CLAIM_AGAIN_MS_MAX);
+		return;
+	}
+	if (p->state == PARTITION_OPENING)
+		p->state = PARTITION_OPEN;
+	start_serving(p);
+}
+
 /* Begins it, or puts it off.  What was never begun ends here; what a full disk broke off is ended
  * by the job, which knows what lies there. */
 static void open_tick(void *arg)
@@ -285,7 +354,11 @@ static void open_tick(void *arg)
 	struct partition *p = j->p;
 	bool ends = p->is_dropped || p->shard->is_stopping;
 
-	if (ends && j->state == OPEN_WAITS) {
+	if (!ends && place_elsewhere(j))
+		return;
+	if (j->state == OPEN_REPORTS) {
+		await_report(j);
+	} else if (ends && j->state == OPEN_WAITS) {
 		j->err = ERR_EXISTS;
 		open_end(j);
 	} else if (!ends && must_wait(j)) {
@@ -296,15 +369,23 @@ static void open_tick(void *arg)
 		look_again(j, OPEN_LACKS, ROOM_AGAIN_MS);
 	} else {
 		j->state = OPEN_WORKS;
-		j->is_namesake = is_in_checkpoints(j) || was_dropped_lately(p->shard);
+		j->is_namesake = is_in_checkpoints(j) || was_dropped_lately(p);
 		partition_submit(p, &j->job);
 	}
 }
 
 static void look_again(struct open_job *j, enum open_state state, int64_t after_ms)
 {
+	struct partition *p = j->p;
+	struct shard *s = p->shard;
+
 	j->state = state;
-	timer_after_ms(j->p->shard->env, &j->again, after_ms);
+	timer_after_ms(s->env, &j->again, after_ms);
+	if (!p->report && env_mono_ms(s->env) - j->since_ms > STALL_WAIT_MS &&
+	    dirs_is_any_stalled(s->broker->dirs)) {
+		list_remove(&p->opening);
+		shard_note_applied(s);
+	}
 }
 
 static void open_done(struct job *job)
@@ -313,6 +394,8 @@ static void open_done(struct job *job)
 	struct partition *p = j->p;
 	bool ends = p->is_dropped || p->shard->is_stopping;
 
+	if (!ends && place_elsewhere(j))
+		return;
 	if (j->err == ERR_LOCKED) {
 		look_again(j, OPEN_WORKS, DIRS_NAME_AGAIN_MS);
 	} else if (j->err == ERR_EXISTS && !ends) {
@@ -355,10 +438,21 @@ static void open_end(struct open_job *j)
 		log_error("partition", "the partition's log cannot be opened",
 			  F_Z("partition", p->dir_name), F_Z("error", err_text(j->err)));
 	}
-	if (is_unvouched(j, &of) && !p->is_dropped && !s->is_stopping)
-		replica_report_lost(p, of);
-	else
+	if (!is_unvouched(j, &of) || p->is_dropped || s->is_stopping) {
 		list_remove(&p->opening);
+	} else if (p->state == PARTITION_OPEN && list_empty(&p->opening) && !p->report) {
+		report_late_damage(j, of);
+		return;
+	} else {
+		replica_report_lost(p, of);
+	}
+	start_serving(p);
+}
+
+static void start_serving(struct partition *p)
+{
+	struct shard *s = p->shard;
+
 	open_job_free(p);
 	if (!p->is_dropped && p->state == PARTITION_OPEN) {
 		persist_epochs(p); /* what the scan taught: after a clean end nothing is scanned */

@@ -8,6 +8,7 @@ enum open_state {
 	OPEN_WAITS, /* an older directory of this name is on its way out */
 	OPEN_LACKS, /* room, or a descriptor: it may take days, and nobody waits for it */
 	OPEN_WORKS, /* on a thread of the pool, or about to try for its name again */
+	OPEN_REPORTS, /* the log is open, and the controller has yet to learn of its damage */
 };
 /* What lay in its directory. */
 enum open_left {
@@ -33,6 +34,8 @@ struct open_job {
 	int64_t next;           /* up to here the producers are known; -1: nothing is */
 	bool is_of_before;      /* the replica was assigned before this process began */
 	bool has_gap;           /* records are missing before that */
+	int64_t image_offset;   /* of the metadata that assigned the replica */
+	bool has_begun;         /* the job has used its log directory */
 	bool was_tried;         /* the directory may have been made then */
 	bool is_staged;         /* its records come from the trash (trash_stage.h) */
 	int64_t staged_start, staged_high_watermark;

@@ -58,8 +58,6 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	list_init(&s->throttled);
 	list_init(&s->scrubber.due);
 	list_init(&s->deletions);
-	list_init(&s->renames);
-	list_init(&s->renaming);
 	timer_init(&s->hw_timer, on_hw_timer, s);
 	timer_init(&s->throttle_timer, on_throttle_timer, s);
 	timer_init(&s->lag_timer, on_lag_timer, s);

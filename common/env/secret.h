@@ -2,8 +2,8 @@
  *
  * One line is the secret.  A second one is accepted as well, so that a secret can be exchanged
  * while the cluster runs: first every file gets the new line, then every file loses the old one.
- * The file is read again when somebody wants it and the last look is a second old; what cannot be
- * read by then, or makes no sense, is warned of, and the last good one stays.
+ * A server reads the file again every second (secret_watch.h).  If it is unreadable or invalid
+ * then, the server logs a warning and keeps the last good secret.
  *
  * One actor's. */
 #pragma once
@@ -41,5 +41,5 @@ static inline struct str secret_line(const struct secret *s, int i)
 {
 	return (struct str){ s->line[i].at, s->line[i].n };
 }
-/* As it is now. */
+/* Reads the file again, at most once a second.  Blocks. */
 void secret_renew(struct env *, struct secret *);

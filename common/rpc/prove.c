@@ -38,7 +38,6 @@ void rpc_prove(struct rpc *r, const struct rpc_self *self)
 	struct prove *p;
 
 	ASSERT(!r->prove);
-	secret_renew(r->env, self->secret);
 	if (self->secret->n == 0 || !r->conn)
 		return;
 	p = r->prove = mem_alloc(sizeof(*p));

@@ -77,6 +77,12 @@ void rpc_limit_frames(struct rpc *r, uint32_t bytes_max)
 	r->env->peers->bind(r->conn, &events, r, bytes_max);
 }
 
+void rpc_pause(struct rpc *r, bool is_paused)
+{
+	if (r && r->conn)
+		r->env->peers->pause(r->conn, is_paused);
+}
+
 /* The first reference is the owner's, see rpc.h. */
 static struct rpc *rpc_new(struct env *env, const ProtobufCMessageDescriptor *receives,
 			   const struct rpc_events *on, void *arg)

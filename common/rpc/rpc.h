@@ -70,6 +70,7 @@ struct rpc_self {
 	bool is_controller;
 };
 void rpc_prove(struct rpc *, const struct rpc_self *);
+void rpc_pause(struct rpc *, bool is_paused); /* no message arrives meanwhile; NULL is fine */
 void rpc_close(struct rpc *);  /* now; no event follows; NULL is fine */
 void rpc_finish(struct rpc *); /* the same, but the output leaves first */
 struct rpc *rpc_get(struct rpc *);

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "common/base/log.h"
-#include "common/env/secret.h"
+#include "common/env/secret_watch.h"
 #include "common/env/tls.h"
 #include "controller/server/http.h"
 
@@ -49,6 +49,7 @@ enum err controller_start(struct controller_boot *p, struct env *env, struct res
 		env->peers->listen_for_peers(p->listener);
 	if ((e = controller_http_start(p->node, &r->http, &p->site, why, cap)) != ERR_OK)
 		return e;
+	p->secret_watch = secret_watch_start(env, &p->node->secret);
 	node_start(p->node); /* only now: an append on its way could not be called back */
 	log_info("controller", "ready", F_I64("port", port), F_Z("cluster_id", p->dir.cluster_id),
 		 F_I64("records", mlog_end(p->node->log)),
@@ -112,6 +113,7 @@ void controller_stop(struct controller_boot *p)
 void controller_free(struct controller_boot *p)
 {
 	controller_http_free(p->site);
+	secret_watch_free(p->secret_watch);
 	node_free(p->node);
 	if (p->tls)
 		p->env->peers->tls->close(p->tls);

@@ -10,6 +10,7 @@ struct controller_boot {
 	struct str cluster_id;           /* that the operator asks for; empty: any */
 	struct node *node;
 	struct meta_dir dir;
+	struct secret_watch *secret_watch;
 	struct listener *listener;
 	struct controller_http *site;               /* NULL: no controller.http.listener */
 	struct tls_context *tls;         /* NULL: in the clear */

@@ -3,7 +3,8 @@
  * of one that is on its way to another directory.
  *
  * What a deleted topic left (logdir.h, -stray) takes space that no topic of now explains: who asks
- * for everything is told of it, as a partition 0 of a topic that has the directory's name. */
+ * for everything is told of it, as a partition 0 of a topic that has the directory's name.  Jobs
+ * list those first.  A stalled directory gets an error, like one that is offline. */
 #include "broker/api/handlers.h"
 
 #include <stdatomic.h>
@@ -17,6 +18,7 @@
 
 enum { OUT_BYTES, OUT_LAG, OUT_DIR }; /* out[] of a question */
 enum { STRAYS_MAX = 200 };            /* told of one directory */
+enum { STALL_POLL_MS = 100 };
 
 struct item { /* one replica, by topic and number */
 	const struct image_topic *topic;
@@ -25,22 +27,30 @@ struct item { /* one replica, by topic and number */
 	int dir; /* -1: its shard does not have it */
 	struct move_state future;
 };
+struct stray {
+	char name[LOGDIR_NAME_MAX];
+	int64_t bytes; /* -1: removed meanwhile */
+};
 struct dirs_work {
 	struct item *items;
 	int32_t n, n_left; /* questions not yet answered */
+	int next_dir;      /* to list */
+	struct stray *strays[BROKER_DIRS_MAX];
+	int32_t n_strays[BROKER_DIRS_MAX];
+	bool was_stalled[BROKER_DIRS_MAX];
 };
-
-struct strays {
-	struct req *q;
-	struct str names[STRAYS_MAX];
-	int64_t bytes;
+struct listing { /* on the heap: on a hung disk it outlives its request */
+	struct job job;
+	struct timer timer;
+	struct req *q; /* NULL: it has gone on without the result */
+	struct dirs *dirs;
+	int dir;
+	struct stray strays[STRAYS_MAX];
 	int32_t n;
 };
 
-static struct strays *find_strays(struct req *, int dir);
-static void take_stray(void *arg, const struct file_name *);
-static void fill_strays(struct describe_log_dirs_response_result *, struct strays *,
-			const char *root);
+static bool start_listing(struct req *);
+static void fill_strays(struct req *, struct describe_log_dirs_response_result *, int dir);
 static void list_items(struct req *, const struct describe_log_dirs_request *);
 static bool **mark_asked(struct req *, const struct describe_log_dirs_request *);
 static void answer(struct query_op *, struct partition *);
@@ -49,11 +59,13 @@ static void fill(struct req *);
 static void fill_topics(struct req *, struct describe_log_dirs_response_result *, int dir,
 			int32_t n_more);
 
-enum api_ret handle_describe_log_dirs(struct req *q)
+static enum api_ret continue_request(struct req *q)
 {
-	struct dirs_work *w = q->work = ARENA_NEW(q, struct dirs_work, 1);
+	struct dirs_work *w = q->work;
 	struct fanout *f;
 
+	if (start_listing(q))
+		return API_WAIT;
 	if (q->image)
 		list_items(q, q->in);
 	if (w->n == 0) {
@@ -66,6 +78,12 @@ enum api_ret handle_describe_log_dirs(struct req *q)
 		fanout_add(f, w->items[i].topic->id, w->items[i].partition, &w->items[i])->data =
 			&w->items[i].future;
 	return fanout_go(f, answer, done);
+}
+
+enum api_ret handle_describe_log_dirs(struct req *q)
+{
+	q->work = ARENA_NEW(q, struct dirs_work, 1);
+	return continue_request(q);
 }
 
 static void list_items(struct req *q, const struct describe_log_dirs_request *in)
@@ -155,6 +173,7 @@ static int64_t written(const struct broker *b)
 
 static void fill(struct req *q)
 {
+	const struct dirs_work *w = q->work;
 	struct describe_log_dirs_response *out = q->out;
 	const struct dirs *dirs = q->shard->broker->dirs;
 	struct env *env = q->shard->env;
@@ -165,69 +184,129 @@ static void fill(struct req *q)
 	for (int i = 0; i < dirs->n; i++) {
 		struct describe_log_dirs_response_result *r = &out->results[i];
 		r->log_dir = str_of(dirs->v[i].path);
-		if (dirs->v[i].offline) {
+		if (dirs->v[i].offline || w->was_stalled[i]) {
 			r->error_code = KERR_KAFKA_STORAGE_ERROR;
 			continue;
 		}
 		if (q->head.api_version >= 4 &&
 		    env->files->space(env, dirs->v[i].path, &r->usable_bytes, &r->total_bytes))
 			r->usable_bytes = r->total_bytes = -1;
-		struct strays *strays = find_strays(q, i);
-		fill_topics(q, r, i, strays ? strays->n : 0);
-		if (strays)
-			fill_strays(r, strays, dirs->v[i].path);
+		fill_topics(q, r, i, w->n_strays[i]);
+		fill_strays(q, r, i);
 	}
-}
-
-/* NULL: none, or not asked for. */
-static struct strays *find_strays(struct req *q, int dir)
-{
-	const struct describe_log_dirs_request *in = q->in;
-	struct dir *d = &q->shard->broker->dirs->v[dir];
-	struct strays *s;
-
-	if (in->n_topics >= 0 || !atomic_load(&d->has_strays))
-		return NULL;
-	s = ARENA_NEW(q, struct strays, 1);
-	s->q = q;
-	if (q->shard->env->files->list(q->shard->env, d->path, take_stray, s))
-		return NULL;
-	atomic_store(&d->has_strays, s->n > 0);
-	return s;
 }
 
 static void take_stray(void *arg, const struct file_name *name)
 {
-	struct strays *s = arg;
+	struct listing *l = arg;
 
-	if (name->is_dir && logdir_is_stray(name->name) && s->n < STRAYS_MAX)
-		s->names[s->n++] = arena_str(&s->q->arena, str_of(name->name));
+	if (name->is_dir && logdir_is_stray(name->name) && l->n < STRAYS_MAX)
+		snprintf(l->strays[l->n++].name, LOGDIR_NAME_MAX, "%s", name->name);
 }
 
 static void take_bytes(void *arg, const struct file_name *name)
 {
-	((struct strays *)arg)->bytes += name->size_bytes;
+	((struct stray *)arg)->bytes += name->size_bytes;
 }
 
-static void fill_strays(struct describe_log_dirs_response_result *r, struct strays *s,
-			const char *root)
+static void list_strays(struct job *job)
 {
-	struct env *env = s->q->shard->env;
+	struct listing *l = CONTAINER_OF(job, struct listing, job);
+	struct dir *d = &l->dirs->v[l->dir];
 	char path[SMALL_PATH_MAX];
 
-	for (int32_t i = 0; i < s->n; i++) {
-		struct describe_log_dirs_response_topic *t = &r->topics[r->n_topics];
+	if (job->home->files->list(job->home, d->path, take_stray, l))
+		l->n = 0;
+	else
+		atomic_store(&d->has_strays, l->n > 0);
+	for (struct stray *s = l->strays; s < l->strays + l->n; s++) {
+		snprintf(path, sizeof(path), "%s/%.*s", d->path, LOGDIR_NAME_MAX, s->name);
+		if (job->home->files->list(job->home, path, take_bytes, s))
+			s->bytes = -1;
+	}
+}
 
-		snprintf(path, sizeof(path), "%s/%.*s", root, (int)s->names[i].n, s->names[i].at);
-		s->bytes = 0;
-		if (env->files->list(env, path, take_bytes, s))
-			continue; /* removed meanwhile */
-		t->name = s->names[i];
+static void resume_request(struct listing *l)
+{
+	struct req *q = l->q;
+
+	l->q = NULL;
+	timer_clear(q->shard->env, &l->timer);
+	if (continue_request(q) == API_DONE)
+		req_done(q);
+}
+
+static void finish_listing(struct job *job)
+{
+	struct listing *l = CONTAINER_OF(job, struct listing, job);
+
+	if (l->q) {
+		struct dirs_work *w = l->q->work;
+
+		w->strays[l->dir] = ARENA_NEW(l->q, struct stray, l->n);
+		for (int32_t i = 0; i < l->n; i++)
+			if (l->strays[i].bytes >= 0)
+				w->strays[l->dir][w->n_strays[l->dir]++] = l->strays[i];
+		resume_request(l);
+	}
+	mem_free(l);
+}
+
+static void check_listing(void *arg)
+{
+	struct listing *l = arg;
+	struct dirs_work *w = l->q->work;
+
+	w->was_stalled[l->dir] = dirs_is_stalled(l->dirs, l->dir);
+	if (w->was_stalled[l->dir])
+		resume_request(l);
+	else
+		timer_after_ms(l->q->shard->env, &l->timer, STALL_POLL_MS);
+}
+
+/* False: no directory is left to list. */
+static bool start_listing(struct req *q)
+{
+	const struct describe_log_dirs_request *in = q->in;
+	struct dirs *dirs = q->shard->broker->dirs;
+	struct dirs_work *w = q->work;
+
+	while (w->next_dir < dirs->n) {
+		int dir = w->next_dir++;
+		struct listing *l;
+
+		w->was_stalled[dir] = dirs_is_stalled(dirs, dir);
+		if (in->n_topics >= 0 || w->was_stalled[dir] ||
+		    atomic_load(&dirs->v[dir].offline) || !atomic_load(&dirs->v[dir].has_strays))
+			continue;
+		l = mem_alloc(sizeof(*l));
+		l->q = q;
+		l->dirs = dirs;
+		l->dir = dir;
+		l->job = (struct job){ .work = list_strays,
+				       .done = finish_listing,
+				       .disk = dirs_get_disk(dir),
+				       .priority = JOB_READ };
+		timer_init(&l->timer, check_listing, l);
+		timer_after_ms(q->shard->env, &l->timer, STALL_POLL_MS);
+		env_submit(q->shard->env, &l->job);
+		return true;
+	}
+	return false;
+}
+
+static void fill_strays(struct req *q, struct describe_log_dirs_response_result *r, int dir)
+{
+	const struct dirs_work *w = q->work;
+
+	for (int32_t i = 0; i < w->n_strays[dir]; i++) {
+		struct describe_log_dirs_response_topic *t = &r->topics[r->n_topics++];
+
+		t->name = str_of(w->strays[dir][i].name);
 		t->partitions =
-			schema_new(&describe_log_dirs_response_partition_schema, &s->q->arena, 1);
-		t->partitions[0].partition_size = s->bytes;
+			schema_new(&describe_log_dirs_response_partition_schema, &q->arena, 1);
+		t->partitions[0].partition_size = w->strays[dir][i].bytes;
 		t->n_partitions = 1;
-		r->n_topics++;
 	}
 }
 

@@ -80,7 +80,8 @@ static void keep_choice(struct shard *s, const struct choice *choice)
 
 static bool has_room(const struct dirs *dirs, int dir)
 {
-	return !atomic_load(&dirs->v[dir].offline) && !dirs_is_full(dirs, dir);
+	return !atomic_load(&dirs->v[dir].offline) && !dirs_is_full(dirs, dir) &&
+	       !dirs_is_stalled(dirs, dir);
 }
 
 static void move_replica(struct partition *p, int dir)
@@ -174,9 +175,9 @@ int disk_choices_place_replica(const struct partition *p)
 	int preferred =
 		take_preference(p->shard->broker->disk_choices, hash_name(p->topic, p->number));
 
-	if (choice && dirs_check(dirs, choice->dir) && has_room(dirs, choice->dir))
+	if (choice && has_room(dirs, choice->dir))
 		return choice->dir;
-	if (preferred >= 0 && dirs_check(dirs, preferred) && has_room(dirs, preferred))
+	if (preferred >= 0 && has_room(dirs, preferred))
 		return preferred;
 	return dirs_place(dirs);
 }

@@ -74,8 +74,6 @@ struct broker {
 	_Atomic int64_t limit_ms;
 	bool is_near_limit; /* of descriptors, and said so; shard 0's */
 	_Atomic int64_t dropped_ms; /* when a partition was dropped last; 0: never */
-	/* The offset checkpoints on disk are of then, or later; 0: of an earlier process. */
-	_Atomic int64_t checkpointed_ms;
 	/* The active controller's defaults for new topics; 0: it has not sent them. */
 	_Atomic int32_t default_partitions, default_replication_factor;
 	_Atomic int64_t freed_bytes; /* of idle buffers, since the heap was last trimmed */

@@ -103,9 +103,7 @@ struct shard {
 	struct memory_care memory; /* shard 0 only */
 	int64_t next_retention_ms, next_producers_ms, next_shrink_ms;
 	struct list deletions;    /* directories of deleted partitions on their way out */
-	struct list renames;      /* those of them that get another name next, all in one job */
-	struct list renaming;     /* the job's, while there is one */
-	struct job rename_job;
+	struct rename_batch *renames; /* of those, by log directory; NULL before the first */
 	struct dir_assignments *dir_assignments; /* NULL until one is needed */
 	struct map leaving;       /* partition_key of those whose directory has its name still */
 	int64_t image_before;     /* offset of the image before this one */

@@ -1,4 +1,4 @@
-/* checkpoints.c - collected shard by shard, written in one job.
+/* checkpoints.c - collected shard by shard; each log directory has its own rounds and job.
  *
  *   on_timer -> ask_work on shard 0, 1, ... (gather) -> ask_done -> write_work (job) -> write_done
  *            -> tell_shard on shard 0, 1, ..., if a log start waits for this round
@@ -34,7 +34,8 @@ struct rows {
 	uint64_t digest, written; /* of the rows; of those on disk */
 	enum err err;
 };
-struct checkpoints {
+struct dir_writer { /* of one log directory */
+	int dir;
 	struct broker *broker;
 	struct env *env; /* shard 0's */
 	struct timer timer, start_timer;
@@ -46,73 +47,86 @@ struct checkpoints {
 	bool is_busy, is_wanted_again, is_stopped;
 	bool has_only_starts, has_new_starts; /* this round */
 	struct arena text;                    /* topic names, copied: partitions may go meanwhile */
-	struct rows rows[BROKER_DIRS_MAX][KINDS];
+	struct rows rows[KINDS];
+};
+struct checkpoints {
+	int n;
+	struct dir_writer writers[BROKER_DIRS_MAX];
 };
 
 static void on_timer(void *arg);
 static void hurry(struct nudge *);
 static void schedule_starts(struct nudge *);
 static void on_start_timer(void *arg);
-static void start(struct checkpoints *, bool has_only_starts);
-static void begin(struct checkpoints *);
+static void start(struct dir_writer *, bool has_only_starts);
+static void begin(struct dir_writer *);
 static void ask_work(struct call *);
 static void ask_done(struct call *);
-static void gather(struct partition *, void *checkpoints);
-static void gather_unopened(struct checkpoints *);
-static void add(struct checkpoints *, int dir, int kind, struct str topic, int32_t number,
-		int64_t offset);
+static void gather(struct partition *, void *writer);
+static void gather_unopened(struct dir_writer *);
+static void add(struct dir_writer *, int kind, struct str topic, int32_t number, int64_t offset);
 static void write_work(struct job *);
 static void write_done(struct job *);
 static void tell_next_shard(struct call *);
 
 struct checkpoints *checkpoints_new(struct broker *b)
 {
-	struct checkpoints *c = mem_alloc(sizeof(*c));
+	struct checkpoints *all = mem_alloc(sizeof(*all));
 
-	c->broker = b;
-	c->env = b->shards[0]->env;
-	timer_init(&c->timer, on_timer, c);
-	nudge_init(&c->hurry, hurry);
-	timer_init(&c->start_timer, on_start_timer, c);
-	nudge_init(&c->start_moved, schedule_starts);
-	arena_init(&c->text, ARENA_BYTES_MAX);
-	b->checkpoints = c;
-	return c;
+	all->n = b->dirs->n;
+	for (int i = 0; i < all->n; i++) {
+		struct dir_writer *c = &all->writers[i];
+
+		c->dir = i;
+		c->broker = b;
+		c->env = b->shards[0]->env;
+		timer_init(&c->timer, on_timer, c);
+		nudge_init(&c->hurry, hurry);
+		timer_init(&c->start_timer, on_start_timer, c);
+		nudge_init(&c->start_moved, schedule_starts);
+		arena_init(&c->text, ARENA_BYTES_MAX);
+	}
+	b->checkpoints = all;
+	return all;
 }
 
-void checkpoints_free(struct checkpoints *c)
+void checkpoints_free(struct checkpoints *all)
 {
-	for (int i = 0; i < BROKER_DIRS_MAX; i++)
+	for (struct dir_writer *c = all->writers; c < all->writers + all->n; c++) {
 		for (int k = 0; k < KINDS; k++)
-			mem_free(c->rows[i][k].v);
-	arena_fini(&c->text);
-	mem_free(c);
+			mem_free(c->rows[k].v);
+		arena_fini(&c->text);
+	}
+	mem_free(all);
 }
 
-void checkpoints_start(struct checkpoints *c)
+void checkpoints_start(struct checkpoints *all)
 {
-	timer_after_ms(c->env, &c->timer, c->broker->conf->hw_checkpoint_ms);
+	for (struct dir_writer *c = all->writers; c < all->writers + all->n; c++)
+		timer_after_ms(c->env, &c->timer, c->broker->conf->hw_checkpoint_ms);
 }
 
-void checkpoints_stop(struct checkpoints *c)
+void checkpoints_stop(struct checkpoints *all)
 {
-	timer_clear(c->env, &c->timer);
-	timer_clear(c->env, &c->start_timer);
-	c->is_stopped = true;
+	for (struct dir_writer *c = all->writers; c < all->writers + all->n; c++) {
+		timer_clear(c->env, &c->timer);
+		timer_clear(c->env, &c->start_timer);
+		c->is_stopped = true;
+	}
 }
 
 void checkpoints_hurry(struct broker *b)
 {
-	struct checkpoints *c = b->checkpoints;
+	struct checkpoints *all = b->checkpoints;
 
-	if (c)
-		nudge_send(c->env, &c->hurry);
+	for (int i = 0; all && i < all->n; i++)
+		nudge_send(all->writers[i].env, &all->writers[i].hurry);
 }
 
 /* The round under way may have asked some shards already. */
 static void hurry(struct nudge *n)
 {
-	struct checkpoints *c = CONTAINER_OF(n, struct checkpoints, hurry);
+	struct dir_writer *c = CONTAINER_OF(n, struct dir_writer, hurry);
 
 	c->is_wanted_again = c->is_busy;
 	if (!c->is_busy && !c->is_stopped)
@@ -121,15 +135,15 @@ static void hurry(struct nudge *n)
 
 void checkpoints_note_range(struct partition *p)
 {
-	struct checkpoints *c = p->shard->broker->checkpoints;
+	struct checkpoints *all = p->shard->broker->checkpoints;
 
-	if (durable_start_note_change(p) && c)
-		nudge_send(c->env, &c->start_moved);
+	if (durable_start_note_change(p) && all)
+		nudge_send(all->writers[p->dir].env, &all->writers[p->dir].start_moved);
 }
 
 static void schedule_starts(struct nudge *n)
 {
-	struct checkpoints *c = CONTAINER_OF(n, struct checkpoints, start_moved);
+	struct dir_writer *c = CONTAINER_OF(n, struct dir_writer, start_moved);
 
 	if (!c->is_stopped && !c->start_timer.set)
 		timer_after_ms(c->env, &c->start_timer, START_DELAY_MS);
@@ -137,7 +151,7 @@ static void schedule_starts(struct nudge *n)
 
 static void on_start_timer(void *arg)
 {
-	struct checkpoints *c = arg;
+	struct dir_writer *c = arg;
 
 	if (c->is_busy)
 		timer_after_ms(c->env, &c->start_timer, START_DELAY_MS);
@@ -147,7 +161,7 @@ static void on_start_timer(void *arg)
 
 static void on_timer(void *arg)
 {
-	struct checkpoints *c = arg;
+	struct dir_writer *c = arg;
 
 	timer_after_ms(c->env, &c->timer, c->broker->conf->hw_checkpoint_ms);
 	if (!c->is_busy)
@@ -156,7 +170,7 @@ static void on_timer(void *arg)
 		c->is_wanted_again = true;
 }
 
-static void start(struct checkpoints *c, bool has_only_starts)
+static void start(struct dir_writer *c, bool has_only_starts)
 {
 	c->has_only_starts = has_only_starts;
 	c->has_new_starts = false;
@@ -171,79 +185,84 @@ static void start(struct checkpoints *c, bool has_only_starts)
 	call_send(&c->call);
 }
 
-static void begin(struct checkpoints *c)
+static void begin(struct dir_writer *c)
 {
 	arena_reset(&c->text);
-	for (int i = 0; i < c->broker->dirs->n; i++)
-		for (int k = 0; k < KINDS; k++) {
-			c->rows[i][k].n = 0;
-			c->rows[i][k].digest = 1;
-		}
+	for (int k = 0; k < KINDS; k++) {
+		c->rows[k].n = 0;
+		c->rows[k].digest = 1;
+	}
 	gather_unopened(c);
 }
 
 static void ask_work(struct call *call)
 {
-	pass_all(call->to, gather, CONTAINER_OF(call, struct checkpoints, call));
+	pass_all(call->to, gather, CONTAINER_OF(call, struct dir_writer, call));
 	call_return(call);
 }
 
 static void ask_done(struct call *call)
 {
-	struct checkpoints *c = CONTAINER_OF(call, struct checkpoints, call);
+	struct dir_writer *c = CONTAINER_OF(call, struct dir_writer, call);
 
 	if (++c->at < c->broker->n_shards) {
 		call->to = c->broker->shards[c->at];
 		call_send(call);
 		return;
 	}
-	c->job = (struct job){ .work = write_work, .done = write_done };
+	c->job = (struct job){ .work = write_work,
+			       .done = write_done,
+			       .disk = dirs_get_disk(c->dir) };
 	env_submit(c->env, &c->job);
 }
 
 /* Open logs have offsets of their own; others keep what they had. */
 static void gather(struct partition *p, void *arg)
 {
-	struct checkpoints *c = arg;
-	int64_t log_start = durable_start_begin_checkpoint(p);
-	struct str topic = arena_str(&c->text, p->topic);
+	struct dir_writer *c = arg;
+	int64_t log_start;
+	struct str topic;
 
+	if (p->dir != c->dir)
+		return;
+	log_start = durable_start_begin_checkpoint(p);
+	topic = arena_str(&c->text, p->topic);
 	c->has_new_starts |= log_start > p->durable_start.offset || p->durable_start.was_refused;
 	if (log_start > 0)
-		add(c, p->dir, LOG_START, topic, p->number, log_start);
+		add(c, LOG_START, topic, p->number, log_start);
 	if (p->state != PARTITION_OPEN)
 		return;
-	add(c, p->dir, RECOVERY_POINT, topic, p->number, persist_recovery_point(p));
-	add(c, p->dir, HIGH_WATERMARK, topic, p->number, p->replica.high_watermark);
+	add(c, RECOVERY_POINT, topic, p->number, persist_recovery_point(p));
+	add(c, HIGH_WATERMARK, topic, p->number, p->replica.high_watermark);
 	if (p->compacted_to > 0)
-		add(c, p->dir, COMPACTED, topic, p->number, p->compacted_to);
+		add(c, COMPACTED, topic, p->number, p->compacted_to);
 	if (p->reconcile.tombstones_removed_to > 0)
-		add(c, p->dir, TOMBSTONES, topic, p->number, p->reconcile.tombstones_removed_to);
+		add(c, TOMBSTONES, topic, p->number, p->reconcile.tombstones_removed_to);
 }
 
-static void gather_unopened(struct checkpoints *c)
+static void gather_unopened(struct dir_writer *c)
 {
 	STRMAP_FOR (slot, &c->broker->dirs->found) {
 		const struct dirs_row *r = slot->value;
 		struct str topic;
 		int32_t number;
-		if (atomic_load(&r->taken) || !logdir_parse(r->name, &topic, &number))
+		if (r->dir != c->dir || atomic_load(&r->taken) ||
+		    !logdir_parse(r->name, &topic, &number))
 			continue;
-		add(c, r->dir, RECOVERY_POINT, topic, number, r->recovery_point);
-		add(c, r->dir, HIGH_WATERMARK, topic, number, r->high_watermark);
+		add(c, RECOVERY_POINT, topic, number, r->recovery_point);
+		add(c, HIGH_WATERMARK, topic, number, r->high_watermark);
 		if (r->log_start > 0)
-			add(c, r->dir, LOG_START, topic, number, r->log_start);
+			add(c, LOG_START, topic, number, r->log_start);
 		if (r->compacted_to > 0)
-			add(c, r->dir, COMPACTED, topic, number, r->compacted_to);
+			add(c, COMPACTED, topic, number, r->compacted_to);
 		if (r->tombstones_removed_to > 0)
-			add(c, r->dir, TOMBSTONES, topic, number, r->tombstones_removed_to);
+			add(c, TOMBSTONES, topic, number, r->tombstones_removed_to);
 	}
 }
 
-static void add(struct checkpoints *c, int dir, int kind, struct str topic, int32_t number,
-		int64_t offset)
+static void add(struct dir_writer *c, int kind, struct str topic, int32_t number, int64_t offset)
 {
-	struct rows *r = &c->rows[dir][kind];
+	struct rows *r = &c->rows[kind];
 
 	if (c->has_only_starts && kind != LOG_START)
 		return;
@@ -261,61 +280,60 @@ static void add(struct checkpoints *c, int dir, int kind, struct str topic, int3
 /* On a thread of the io pool.  A directory that is offline is not written to any more. */
 static void write_work(struct job *job)
 {
-	struct checkpoints *c = CONTAINER_OF(job, struct checkpoints, job);
+	struct dir_writer *c = CONTAINER_OF(job, struct dir_writer, job);
 	struct dirs *dirs = c->broker->dirs;
 
-	for (int i = 0; i < dirs->n; i++)
-		for (int k = 0; k < KINDS; k++) {
-			struct rows *r = &c->rows[i][k];
-			r->err = ERR_OK;
-			if (c->has_only_starts && k != LOG_START)
-				continue;
-			if (r->digest == r->written || !dirs_check(dirs, i))
-				continue;
-			r->err = checkpoint_write(c->env, dirs->v[i].path, names[k], r->v, r->n);
-			r->written = r->err ? 0 : r->digest;
-			if (k == HIGH_WATERMARK && !r->err)
-				dirs_renew_marker(dirs, i);
-		}
+	for (int k = 0; k < KINDS; k++) {
+		struct rows *r = &c->rows[k];
+		r->err = ERR_OK;
+		if (c->has_only_starts && k != LOG_START)
+			continue;
+		if (r->digest == r->written || !dirs_check(dirs, c->dir))
+			continue;
+		r->err = checkpoint_write(c->env, dirs->v[c->dir].path, names[k], r->v, r->n);
+		r->written = r->err ? 0 : r->digest;
+		if (k == HIGH_WATERMARK && !r->err)
+			dirs_renew_marker(dirs, c->dir);
+	}
 }
 
 static void write_done(struct job *job)
 {
-	struct checkpoints *c = CONTAINER_OF(job, struct checkpoints, job);
+	struct dir_writer *c = CONTAINER_OF(job, struct dir_writer, job);
 	bool is_whole = !c->has_only_starts;
 
-	for (int i = 0; i < c->broker->dirs->n; i++)
-		for (int k = 0; k < KINDS; k++) {
-			is_whole &= c->rows[i][k].err == ERR_OK;
-			if (c->rows[i][k].err == ERR_NOSPACE)
-				dirs_fill(c->broker->dirs, i);
-			else if (c->rows[i][k].err && c->rows[i][k].err != ERR_NOFILES)
-				dirs_fail(c->broker->dirs, i);
-		}
+	for (int k = 0; k < KINDS; k++) {
+		is_whole &= c->rows[k].err == ERR_OK;
+		if (c->rows[k].err == ERR_NOSPACE)
+			dirs_fill(c->broker->dirs, c->dir);
+		else if (c->rows[k].err && c->rows[k].err != ERR_NOFILES)
+			dirs_fail(c->broker->dirs, c->dir);
+	}
 	if (is_whole)
-		atomic_store(&c->broker->checkpointed_ms, c->began_ms);
+		atomic_store(&c->broker->dirs->v[c->dir].checkpointed_ms, c->began_ms);
 	c->at = 0;
 	tell_next_shard(&c->call);
 }
 
 static void tell_partition(struct partition *p, void *arg)
 {
-	const struct checkpoints *c = arg;
+	const struct dir_writer *c = arg;
 
-	if (p->state == PARTITION_OPEN && !atomic_load(&c->broker->dirs->v[p->dir].offline))
-		durable_start_end_checkpoint(p, c->rows[p->dir][LOG_START].err);
+	if (p->dir == c->dir && p->state == PARTITION_OPEN &&
+	    !atomic_load(&c->broker->dirs->v[p->dir].offline))
+		durable_start_end_checkpoint(p, c->rows[LOG_START].err);
 }
 
 static void tell_shard(struct call *call)
 {
-	pass_all(call->to, tell_partition, CONTAINER_OF(call, struct checkpoints, call));
+	pass_all(call->to, tell_partition, CONTAINER_OF(call, struct dir_writer, call));
 	call_return(call);
 }
 
 /* Ends the round after the last shard. */
 static void tell_next_shard(struct call *call)
 {
-	struct checkpoints *c = CONTAINER_OF(call, struct checkpoints, call);
+	struct dir_writer *c = CONTAINER_OF(call, struct dir_writer, call);
 
 	if (c->has_new_starts && !c->is_stopped && c->at < c->broker->n_shards) {
 		call->to = c->broker->shards[c->at++];
@@ -332,13 +350,15 @@ static void tell_next_shard(struct call *call)
 }
 
 /* The loops have ended, so every shard's partitions may be read from here. */
-void checkpoints_finish(struct checkpoints *c)
+void checkpoints_finish(struct checkpoints *all)
 {
-	c->is_stopped = true;
-	c->has_only_starts = false;
-	begin(c);
-	for (int i = 0; i < c->broker->n_shards; i++)
-		pass_all(c->broker->shards[i], gather, c);
-	write_work(&c->job);
-	write_done(&c->job);
+	for (struct dir_writer *c = all->writers; c < all->writers + all->n; c++) {
+		c->is_stopped = true;
+		c->has_only_starts = false;
+		begin(c);
+		for (int i = 0; i < c->broker->n_shards; i++)
+			pass_all(c->broker->shards[i], gather, c);
+		write_work(&c->job);
+		write_done(&c->job);
+	}
 }

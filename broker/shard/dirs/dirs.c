@@ -34,23 +34,21 @@ void dirs_free(struct dirs *d)
 	mem_free(d);
 }
 
-enum err dirs_adopt_cluster(struct env *env, struct dirs *d, const struct broker_conf *c,
-			    const char *cluster_id)
+bool dirs_record_identity(struct dirs *d, int dir, int32_t node_id)
 {
-	struct meta_properties m = { .node_id = c->node_id };
+	struct meta_properties m = { .node_id = node_id, .directory_id = d->v[dir].id };
 	enum err e;
 
-	snprintf(d->cluster_id, sizeof(d->cluster_id), "%s", cluster_id);
-	snprintf(m.cluster_id, sizeof(m.cluster_id), "%s", cluster_id);
-	for (int i = 0; i < d->n; i++) {
-		if (d->v[i].is_recorded || d->v[i].is_unusable)
-			continue;
-		m.directory_id = d->v[i].id;
-		if ((e = meta_properties_write(env, d->v[i].path, &m)))
-			return e;
-		d->v[i].is_recorded = true;
-	}
-	return ERR_OK;
+	if (d->v[dir].is_recorded || !dirs_check(d, dir))
+		return true;
+	snprintf(m.cluster_id, sizeof(m.cluster_id), "%s", d->cluster_id);
+	e = meta_properties_write(d->env, d->v[dir].path, &m);
+	if (e == ERR_NOSPACE || e == ERR_NOFILES)
+		return false;
+	if (e)
+		dirs_fail(d, dir);
+	d->v[dir].is_recorded = !e;
+	return true;
 }
 
 struct dirs_row *dirs_found(const struct dirs *d, struct str name, struct uuid topic_id)
@@ -101,13 +99,26 @@ struct placement dirs_placement(struct dirs *d)
 				   1 + atomic_fetch_add(&d->n_placed, 1) };
 }
 
-int dirs_place(struct dirs *d)
+bool dirs_is_any_stalled(const struct dirs *d)
+{
+	for (int i = 0; i < d->n; i++)
+		if (dirs_is_stalled(d, i))
+			return true;
+	return false;
+}
+
+static int64_t rate_place(const struct dirs *d, int dir)
+{
+	return atomic_load(&d->v[dir].n_partitions) + (int64_t)dirs_is_stalled(d, dir) * INT32_MAX;
+}
+
+int dirs_place(const struct dirs *d)
 {
 	int best = -1;
 
 	for (int i = 0; i < d->n; i++)
-		if (dirs_check(d, i) && (best < 0 || atomic_load(&d->v[i].n_partitions) <
-							     atomic_load(&d->v[best].n_partitions)))
+		if (!atomic_load(&d->v[i].offline) &&
+		    (best < 0 || rate_place(d, i) < rate_place(d, best)))
 			best = i;
 	return best;
 }
@@ -124,32 +135,106 @@ bool dirs_check(struct dirs *d, int dir)
 	return !atomic_load(&d->v[dir].offline);
 }
 
-void dirs_fail(struct dirs *d, int dir)
+static void want_all_markers_removed(struct dirs *d)
 {
-	bool is_gone = !is_there(d, dir);
+	for (int i = 0; i < d->n; i++)
+		if (!atomic_exchange(&d->v[i].marker_removal.is_wanted, true))
+			atomic_store(&d->v[i].marker_removal.is_due, true);
+}
 
-	if (atomic_exchange(&d->v[dir].offline, true))
-		return;
-	if (is_gone)
+/* What the kernel still shows of a failed directory need not be on the device. */
+static void remove_marker(struct dirs *d, int dir)
+{
+	if (!is_there(d, dir))
 		log_error("dirs",
 			  "a log directory is gone: was it unmounted, moved or removed? The broker "
 			  "does not create it again; it is offline until it is back and the broker "
 			  "is restarted",
 			  F_Z("path", d->v[dir].path));
-	else
-		log_error("dirs", "a log directory failed and is offline until restart",
-			  F_Z("path", d->v[dir].path));
-	/* What the kernel still shows of it need not be on the device. */
-	if (!is_gone && run_marker_remove(d->env, d->v[dir].path) == ERR_OK)
+	else if (run_marker_remove(d->env, d->v[dir].path) == ERR_OK)
 		return;
 	log_error("dirs",
-		  "the failure cannot be recorded in the failed log directory: the broker records "
-		  "it in the other log directories, if any",
+		  "the failure cannot be recorded in this log directory: the broker records it in "
+		  "the other log directories, if any",
 		  F_Z("path", d->v[dir].path));
+	want_all_markers_removed(d);
+}
+
+static void run_marker_removal(struct job *job)
+{
+	struct dir *v = CONTAINER_OF(job, struct dir, marker_removal.job);
+	struct dirs *d = v->marker_removal.dirs;
+
+	remove_marker(d, (int)(v - d->v));
+}
+
+static void finish_marker_removal(struct job *job)
+{
+	struct marker_removal *r = CONTAINER_OF(job, struct marker_removal, job);
+
+	r->is_busy = false;
+	dirs_record_failures(r->dirs);
+}
+
+void dirs_record_failures(struct dirs *d)
+{
 	for (int i = 0; i < d->n; i++)
-		if (i != dir && run_marker_remove(d->env, d->v[i].path))
-			log_error("dirs", "the run marker of this log directory cannot be removed",
-				  F_Z("path", d->v[i].path));
+		if (d->v[i].marker_removal.is_busy && dirs_is_stalled(d, i))
+			want_all_markers_removed(d);
+	for (int i = 0; i < d->n; i++) {
+		struct marker_removal *r = &d->v[i].marker_removal;
+
+		if (r->is_busy || !atomic_exchange(&r->is_due, false))
+			continue;
+		r->is_busy = true;
+		r->dirs = d;
+		r->job = (struct job){ .work = run_marker_removal,
+				       .done = finish_marker_removal,
+				       .disk = dirs_get_disk(i) };
+		env_submit(d->env, &r->job);
+	}
+}
+
+static void on_failure(struct nudge *n)
+{
+	dirs_record_failures(CONTAINER_OF(n, struct dirs, failed));
+}
+
+void dirs_set_serving(struct dirs *d, bool is_serving)
+{
+	if (is_serving)
+		nudge_init(&d->failed, on_failure);
+	d->is_serving = is_serving;
+}
+
+void dirs_fail(struct dirs *d, int dir)
+{
+	if (atomic_exchange(&d->v[dir].offline, true))
+		return;
+	atomic_store(&d->v[dir].marker_removal.is_wanted, true);
+	if (d->is_serving) {
+		atomic_store(&d->v[dir].marker_removal.is_due, true);
+		nudge_send(d->env, &d->failed);
+	} else {
+		remove_marker(d, dir);
+		for (int i = 0; i < d->n; i++)
+			if (atomic_exchange(&d->v[i].marker_removal.is_due, false))
+				remove_marker(d, i);
+	}
+	log_error("dirs", "a log directory failed and is offline until restart",
+		  F_Z("path", d->v[dir].path));
+}
+
+/* A failure may come in between, and must have the last word. */
+static enum err write_marker(struct dirs *d, int dir, int64_t broker_epoch)
+{
+	struct dir *v = &d->v[dir];
+	enum err e;
+
+	if (atomic_load(&v->marker_removal.is_wanted))
+		return ERR_OK;
+	e = run_marker_write(d->env, v->path, broker_epoch);
+	return atomic_load(&v->marker_removal.is_wanted) ? run_marker_remove(d->env, v->path) : e;
 }
 
 void dirs_fill(struct dirs *d, int dir)
@@ -185,12 +270,9 @@ void dirs_retry_markers(struct dirs *d, int dir)
 
 	if (atomic_load(&v->has_clean_marker) && clean_marker_remove(d->env, v->path) == ERR_OK)
 		atomic_store(&v->has_clean_marker, false);
-	if (!atomic_load(&v->lacks_run_marker) || atomic_load(&v->free_bytes) == 0 ||
-	    run_marker_write(d->env, v->path, atomic_load(&d->broker_epoch)) != ERR_OK)
-		return;
-	atomic_store(&v->lacks_run_marker, false);
-	if (atomic_load(&v->offline)) /* dirs_fail came in between, and must have the last word */
-		(void)!run_marker_remove(d->env, v->path);
+	if (atomic_load(&v->lacks_run_marker) && atomic_load(&v->free_bytes) > 0 &&
+	    write_marker(d, dir, atomic_load(&d->broker_epoch)) == ERR_OK)
+		atomic_store(&v->lacks_run_marker, false);
 }
 
 void dirs_unsettle(struct dirs *d, int dir)
@@ -219,22 +301,18 @@ bool dirs_are_unsure(const struct dirs *d)
 	return low < 0;
 }
 
-void dirs_registered(struct dirs *d, int64_t broker_epoch)
+void dirs_record_epoch(struct dirs *d, int dir, int64_t broker_epoch)
 {
-	atomic_store(&d->broker_epoch, broker_epoch);
-	for (int i = 0; i < d->n; i++) {
-		enum err e = dirs_check(d, i) ? run_marker_write(d->env, d->v[i].path, broker_epoch)
-					      : ERR_OK;
+	enum err e = dirs_check(d, dir) ? write_marker(d, dir, broker_epoch) : ERR_OK;
 
-		atomic_store(&d->v[i].lacks_run_marker, e == ERR_NOSPACE);
-		if (e == ERR_NOSPACE || e == ERR_NOFILES)
-			log_warn("dirs",
-				 "the run marker cannot be written: after a kill, the replicas in "
-				 "this log directory count as incomplete",
-				 F_Z("path", d->v[i].path), F_Z("why", err_text(e)));
-		else if (e != ERR_OK)
-			dirs_fail(d, i);
-	}
+	atomic_store(&d->v[dir].lacks_run_marker, e == ERR_NOSPACE);
+	if (e == ERR_NOSPACE || e == ERR_NOFILES)
+		log_warn("dirs",
+			 "the run marker cannot be written: after a kill, the replicas in this log "
+			 "directory count as incomplete",
+			 F_Z("path", d->v[dir].path), F_Z("why", err_text(e)));
+	else if (e != ERR_OK)
+		dirs_fail(d, dir);
 }
 
 /* A failure is noted by removing markers, and that may have happened meanwhile. */

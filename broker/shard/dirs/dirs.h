@@ -9,6 +9,7 @@
 #pragma once
 #include "common/base/map.h"
 #include "common/env/env.h"
+#include "common/env/nudge.h"
 #include "broker/log/format/partition_meta.h"
 #include "broker/config/broker_conf.h"
 
@@ -28,6 +29,14 @@ struct dirs_row {        /* a partition directory found at start */
 	_Atomic bool was_open; /* so who comes for it now comes after a drop, like any namesake */
 	bool is_claimed; /* a partition of this process has the path; under dirs_name_take */
 	char text[];
+};
+/* A failure is recorded by removing a run marker, in a job of the directory that has it. */
+struct marker_removal {
+	struct job job;
+	struct dirs *dirs;
+	_Atomic bool is_wanted; /* stays set: the marker must not come back */
+	_Atomic bool is_due;
+	bool is_busy; /* shard 0's */
 };
 struct dir {
 	const char *path;
@@ -56,12 +65,18 @@ struct dir {
 	_Atomic int64_t deleted_bytes; /* of replicas that left, until their files are removed */
 	_Atomic int64_t full_at_ms;   /* wall clock; 0: not in sight (disk_forecast.h) */
 	_Atomic int32_t n_partitions; /* for placement */
+	/* The offset checkpoints on disk are of then, or later; 0: of an earlier process. */
+	_Atomic int64_t checkpointed_ms;
+	_Atomic int64_t seen_offset; /* replicas assigned up to here may open (seen_position.h) */
+	struct marker_removal marker_removal;
 };
 #define DIRS_NAMES 4096
 struct dirs {
 	struct env *env;
 	struct dir v[BROKER_DIRS_MAX];
 	int n;
+	bool is_serving; /* the event loops run; changes only while no job does */
+	struct nudge failed;
 	bool has_namesakes;  /* checkpoints have rows of logs that are not there (any more) */
 	bool has_unusable, has_outdated; /* some directory; some row, at the start */
 	char cluster_id[64]; /* of meta.properties; "" on new directories */
@@ -86,9 +101,11 @@ static inline int dirs_get_disk(int dir)
 must_check enum err dirs_open(struct env *, const struct broker_conf *, struct dirs **, char *why,
 			      size_t why_cap);
 void dirs_free(struct dirs *);
-/* Writes meta.properties where the cluster id is not recorded yet; blocks. */
-must_check enum err dirs_adopt_cluster(struct env *, struct dirs *, const struct broker_conf *,
-				       const char *cluster_id);
+/* Before the event loops start, and after they have ended.  In between dirs_fail does not block. */
+void dirs_set_serving(struct dirs *, bool is_serving);
+/* Writes meta.properties, if it lacks the ids.  False: retry, space or descriptors are short.
+ * Blocks. */
+must_check bool dirs_record_identity(struct dirs *, int dir, int32_t node_id);
 /* Of several that topic's, else one that does not say whose it is, else any. */
 struct dirs_row *dirs_found(const struct dirs *, struct str name, struct uuid topic_id);
 bool dirs_had(const struct dirs *, struct str name); /* records, says a checkpoint; not found */
@@ -103,11 +120,15 @@ bool dirs_is_stalled(const struct dirs *, int dir); /* any thread */
 bool dirs_any_offline(const struct dirs *);
 /* A new one, for a replica that gets another directory. */
 struct placement dirs_placement(struct dirs *);
-int dirs_place(struct dirs *); /* the usable directory with the fewest partitions; -1: none */
+bool dirs_is_any_stalled(const struct dirs *);
+/* The online directory with the fewest partitions, a stalled one only if all are; -1: none. */
+int dirs_place(const struct dirs *);
 /* Asked before something is made in a directory, and every second: online, and where it was at the
- * start.  One that was unmounted, moved or removed fails here.  Any thread. */
+ * start.  One that was unmounted, moved or removed fails here.  Blocks. */
 bool dirs_check(struct dirs *, int dir);
 void dirs_fail(struct dirs *, int dir); /* any thread; logs once */
+/* Starts the jobs that dirs_fail needs.  Shard 0 also calls it every second, in case one hangs. */
+void dirs_record_failures(struct dirs *);
 /* Sound, but it gets no clean-shutdown marker; any thread; dir may be -1. */
 void dirs_unsettle(struct dirs *, int dir);
 /* A write met a full disk: no more is produced to it until space.h finds room; any thread. */
@@ -120,8 +141,8 @@ void dirs_retry_markers(struct dirs *, int dir);
 int64_t dirs_previous_epoch(const struct dirs *);
 /* Something may be missing in some directory: the marks do not say in which. */
 bool dirs_are_unsure(const struct dirs *);
-/* A new registration counts from here on; before anything is done under it. */
-void dirs_registered(struct dirs *, int64_t broker_epoch);
+/* Writes the run marker of a new registration.  Blocks. */
+void dirs_record_epoch(struct dirs *, int dir, int64_t broker_epoch);
 /* Keeps a copy of the directory as it was until now from passing for it (run_marker.h).  Blocks. */
 void dirs_renew_marker(struct dirs *, int dir);
 /* Writes the clean-shutdown marker where every log is as a clean end leaves it; blocks; the last

@@ -19,11 +19,11 @@
 
 #define SHORT_AGAIN_MS 1000
 #define CHECKPOINT_POLL_MS 20
-#define CHECKPOINT_WAIT_MS 5000 /* another log directory may keep a round from completing */
+#define CHECKPOINT_WAIT_MS 5000 /* a lack of descriptors may keep a round from completing */
 
 struct removal {
 	struct list node;   /* on shard->deletions */
-	struct list queued; /* on shard->renames or ->renaming */
+	struct list queued; /* in a rename_batch */
 	struct timer timer;
 	struct job job;
 	struct shard *shard;
@@ -47,16 +47,22 @@ struct removal {
 	int64_t retired_ms; /* when the partition's name became free */
 	int64_t bytes;      /* its part of dir->deleted_bytes */
 };
+struct rename_batch { /* of one shard in one log directory */
+	struct job job;
+	struct shard *shard;
+	int dir;
+	struct list waiting;
+	struct list running; /* the job's */
+};
 static struct removal *removal_new(struct shard *, int dir, struct uuid topic_id);
 static void count_log(struct removal *, const struct partition *);
 static void take_draft(struct removal *, struct trash_draft *);
 static void start_delay(struct removal *);
 static void queue_rename(struct removal *);
-static void start_renames(struct shard *);
+static void start_renames(struct rename_batch *);
 static void rename_work(struct job *);
 static void rename_done(struct job *);
 static void rename_one(struct env *, struct removal *);
-static enum err sync_renamed(const struct shard *, int dir);
 static void renamed(struct removal *);
 static void remove_work(struct job *);
 static void remove_done(struct job *);
@@ -150,6 +156,7 @@ static struct removal *removal_new(struct shard *s, int dir, struct uuid topic_i
 	/* Thousands come at once, and take seconds: flushes must not wait behind them. */
 	r->job = (struct job){ .work = remove_work,
 			       .done = remove_done,
+			       .disk = dirs_get_disk(dir),
 			       .priority = JOB_BACKGROUND };
 	return r;
 }
@@ -191,48 +198,61 @@ void removal_hurry(struct shard *s)
 		}
 }
 
+static struct rename_batch *get_batch(struct shard *s, int dir)
+{
+	struct rename_batch *b;
+
+	if (!s->renames)
+		s->renames = mem_alloc(sizeof(*b) * (size_t)s->broker->dirs->n);
+	b = &s->renames[dir];
+	if (!b->shard) {
+		b->shard = s;
+		b->dir = dir;
+		list_init(&b->waiting);
+		list_init(&b->running);
+	}
+	return b;
+}
+
 static void queue_rename(struct removal *r)
 {
-	list_push_back(&r->shard->renames, &r->queued);
-	if (list_empty(&r->shard->renaming))
-		start_renames(r->shard);
+	struct rename_batch *b = get_batch(r->shard, r->dir);
+
+	list_push_back(&b->waiting, &r->queued);
+	if (list_empty(&b->running))
+		start_renames(b);
 }
 
 /* Together, and their directory synced once: a topic may have thousands. */
-static void start_renames(struct shard *s)
+static void start_renames(struct rename_batch *b)
 {
-	LIST_FOR (r, &s->renames, struct removal, queued) {
+	LIST_FOR (r, &b->waiting, struct removal, queued) {
 		list_remove(&r->queued);
-		list_push_back(&s->renaming, &r->queued);
+		list_push_back(&b->running, &r->queued);
 	}
-	s->rename_job = (struct job){ .work = rename_work, .done = rename_done };
-	env_submit(s->env, &s->rename_job);
+	b->job = (struct job){ .work = rename_work,
+			       .done = rename_done,
+			       .disk = dirs_get_disk(b->dir) };
+	env_submit(b->shard->env, &b->job);
 }
 
 static void rename_work(struct job *job)
 {
-	struct shard *s = CONTAINER_OF(job, struct shard, rename_job);
-	struct dirs *dirs = s->broker->dirs;
+	struct rename_batch *b = CONTAINER_OF(job, struct rename_batch, job);
+	struct dirs *dirs = b->shard->broker->dirs;
+	bool has_renamed = false;
 
-	LIST_FOR (r, &s->renaming, struct removal, queued) {
+	LIST_FOR (r, &b->running, struct removal, queued) {
 		if ((r->lacks_name = !dirs_name_take(dirs, r->name)))
 			continue;
 		rename_one(job->home, r);
 		dirs_name_give(dirs, r->name);
+		has_renamed |= r->is_retired;
 	}
-	for (int i = 0; i < dirs->n; i++)
-		/* Who makes a replica anew elsewhere must know that this one is still there. */
-		if (sync_renamed(s, i) == ERR_IO)
-			dirs_fail(dirs, i);
-}
-
-/* Without a descriptor the names are what they should be all the same, until the power goes. */
-static enum err sync_renamed(const struct shard *s, int dir)
-{
-	LIST_FOR (r, &s->renaming, struct removal, queued)
-		if (r->dir == dir && r->is_retired)
-			return s->env->files->sync_dir(s->env, r->root);
-	return ERR_OK;
+	/* A replica that is created elsewhere must know that this one may still be there.  Without
+	 * a descriptor the names are right all the same, until the power fails. */
+	if (has_renamed && job->home->files->sync_dir(job->home, dirs->v[b->dir].path) == ERR_IO)
+		dirs_fail(dirs, b->dir);
 }
 
 /* A node's own directory may lie here and be named like a partition, as "controller-101" is. */
@@ -291,14 +311,14 @@ static void rename_one(struct env *env, struct removal *r)
 
 static void rename_done(struct job *job)
 {
-	struct shard *s = CONTAINER_OF(job, struct shard, rename_job);
+	struct rename_batch *b = CONTAINER_OF(job, struct rename_batch, job);
 
-	LIST_FOR (r, &s->renaming, struct removal, queued) {
+	LIST_FOR (r, &b->running, struct removal, queued) {
 		list_remove(&r->queued);
 		renamed(r);
 	}
-	if (!list_empty(&s->renames))
-		start_renames(s);
+	if (!list_empty(&b->waiting))
+		start_renames(b);
 }
 
 static void renamed(struct removal *r)
@@ -345,7 +365,7 @@ static bool waits_for_checkpoint(const struct removal *r)
 {
 	struct broker *b = r->shard->broker;
 
-	return r->is_retired && atomic_load(&b->checkpointed_ms) <= r->retired_ms &&
+	return r->is_retired && atomic_load(&b->dirs->v[r->dir].checkpointed_ms) <= r->retired_ms &&
 	       env_mono_ms(r->shard->env) - r->retired_ms < CHECKPOINT_WAIT_MS &&
 	       !dirs_is_full(b->dirs, r->dir);
 }
@@ -396,4 +416,5 @@ void removal_forget(struct shard *s)
 		timer_clear(s->env, &r->timer);
 		removal_free(r);
 	}
+	mem_free(s->renames);
 }

@@ -22,12 +22,17 @@ struct wakeup { /* of a shard's fetchers */
 	struct shard *shard;
 	void (*changed)(struct shard *);
 };
+struct measurement { /* of one log directory */
+	struct job job;
+	struct space *space;
+	int dir;
+	bool is_busy;
+};
 struct space {
 	struct broker *broker;
 	struct env *env; /* shard 0's */
 	struct timer timer;
-	struct job job;
-	bool is_busy;
+	struct measurement measurements[BROKER_DIRS_MAX];
 	uint32_t space_changes; /* dirs->n_space_changes at the last wakeup */
 	struct wakeup wakeups[BROKER_SHARDS_MAX];
 };
@@ -43,7 +48,12 @@ struct space *space_new(struct broker *b, void (*changed)(struct shard *))
 
 	s->broker = b;
 	s->env = b->shards[0]->env;
-	s->job = (struct job){ .work = look_work, .done = look_done };
+	for (int i = 0; i < b->dirs->n; i++)
+		s->measurements[i] = (struct measurement){
+			.job = { .work = look_work, .done = look_done, .disk = dirs_get_disk(i) },
+			.space = s,
+			.dir = i,
+		};
 	timer_init(&s->timer, on_timer, s);
 	for (int i = 0; i < b->n_shards; i++) {
 		nudge_init(&s->wakeups[i].nudge, wake_fetchers);
@@ -73,10 +83,15 @@ static void on_timer(void *arg)
 	struct space *s = arg;
 
 	timer_after_ms(s->env, &s->timer, LOOK_MS);
-	if (s->is_busy)
-		return;
-	s->is_busy = true;
-	env_submit(s->env, &s->job);
+	dirs_record_failures(s->broker->dirs);
+	for (int i = 0; i < s->broker->dirs->n; i++) {
+		struct measurement *m = &s->measurements[i];
+
+		if (m->is_busy)
+			continue;
+		m->is_busy = true;
+		env_submit(s->env, &m->job);
+	}
 }
 
 /* Returns the free bytes, or -1.  Any thread. */
@@ -101,34 +116,31 @@ static int64_t measure(struct broker *b, struct env *env, int dir)
 /* On a thread of the io pool; the shards read the flags without asking. */
 static void look_work(struct job *job)
 {
-	struct space *s = CONTAINER_OF(job, struct space, job);
-	struct dirs *dirs = s->broker->dirs;
-	int64_t enough = i64_max(2 * atomic_load(&s->broker->free_bytes_min), ROOM_BYTES);
+	const struct measurement *m = CONTAINER_OF(job, struct measurement, job);
+	struct broker *b = m->space->broker;
+	struct dir *d = &b->dirs->v[m->dir];
+	int64_t enough = i64_max(2 * atomic_load(&b->free_bytes_min), ROOM_BYTES), left;
 
-	for (int i = 0; i < dirs->n; i++) {
-		struct dir *d = &dirs->v[i];
-		int64_t left;
-
-		if (!dirs_check(dirs, i))
-			continue;
-		left = measure(s->broker, job->home, i);
-		dirs_retry_markers(dirs, i);
-		if (left < enough || atomic_load(&d->has_clean_marker) ||
-		    !dirs_set_full(dirs, i, false))
-			continue;
-		atomic_store(&d->caught_up_bytes, 0);
-		log_info("dirs", "the log directory has free space again", F_Z("path", d->path),
-			 F_I64("free_bytes", left));
-	}
+	if (!dirs_check(b->dirs, m->dir))
+		return;
+	left = measure(b, job->home, m->dir);
+	dirs_retry_markers(b->dirs, m->dir);
+	if (left < enough || atomic_load(&d->has_clean_marker) ||
+	    !dirs_set_full(b->dirs, m->dir, false))
+		return;
+	atomic_store(&d->caught_up_bytes, 0);
+	log_info("dirs", "the log directory has free space again", F_Z("path", d->path),
+		 F_I64("free_bytes", left));
 }
 
 /* A fetcher in a long poll would tell its leader only when that ends. */
 static void look_done(struct job *job)
 {
-	struct space *s = CONTAINER_OF(job, struct space, job);
+	struct measurement *m = CONTAINER_OF(job, struct measurement, job);
+	struct space *s = m->space;
 	uint32_t n = atomic_load(&s->broker->dirs->n_space_changes);
 
-	s->is_busy = false;
+	m->is_busy = false;
 	if (n == s->space_changes || !s->timer.set)
 		return;
 	s->space_changes = n;
@@ -153,7 +165,8 @@ static bool is_in_isr(const struct partition *p)
 	return (p->replica.isr & replica_mask_of(&p->replica, &p->replica.self, 1)) != 0;
 }
 
-/* Fast producers write more than the whole reserve between two runs of the job. */
+/* Fast producers write more than the whole reserve between two runs of the job.  On ext4 and XFS
+ * statvfs reads counters in memory, and returns even if the disk hangs or is frozen. */
 void space_note_append(struct partition *p, int64_t bytes)
 {
 	struct shard *s = p->shard;

@@ -173,10 +173,21 @@ bool partition_fail_if_lost(struct partition *p)
 	return p->state == PARTITION_OFFLINE;
 }
 
+/* A log that opens on a stalled disk must not keep the broker from serving its other disks. */
+static struct partition *find_awaited_opening(struct shard *s)
+{
+	LIST_FOR (p, &s->openings, struct partition, opening) {
+		if ((p->report && !p->is_dropped) || !dirs_is_stalled(s->broker->dirs, p->dir))
+			return p;
+		list_remove(&p->opening);
+	}
+	return NULL;
+}
+
 /* What is applied excludes every image that a log still being opened belongs to. */
 void shard_note_applied(struct shard *s)
 {
-	struct partition *p = LIST_FIRST(&s->openings, struct partition, opening);
+	struct partition *p = find_awaited_opening(s);
 	int64_t now = p ? p->opening_before : s->image->offset;
 
 	if (now == atomic_load(&s->applied))

@@ -130,6 +130,8 @@ static void on_care_timer(void *arg)
 	}
 	scrubbing_begin(s);
 	removal_hurry(s);
+	if (!list_empty(&s->openings)) /* their disk may have stalled */
+		shard_note_applied(s);
 	timer_after_ms(s->env, &s->care_timer, CARE_MS);
 	if (take_turn(&s->next_shrink_ms, env_mono_ms(s->env), SHRINK_MS))
 		atomic_fetch_add(&s->broker->freed_bytes, (int64_t)bufpool_shrink(s->env->bufs));

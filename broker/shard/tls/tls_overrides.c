@@ -275,6 +275,10 @@ static void save_file(struct tls_overrides *o)
 
 	o->needs_saving = false;
 	for (int i = 0; i < dirs->n; i++) {
+		if (dirs_is_stalled(dirs, i)) {
+			o->needs_saving = true;
+			continue;
+		}
 		if (!dirs_check(dirs, i))
 			continue;
 		if (small_file_write_secret(o->env, dirs->v[i].path, FILE_NAME, text.at, text.n))

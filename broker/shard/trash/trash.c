@@ -1,22 +1,26 @@
 /* trash.c - see trash.h.
  *
- *   timer or request -> start_job -> work (job): scan, expire, serve the request -> finish_job
+ * Each log directory has one job, which expires its entries or does one step of a request.
+ * Requests run one at a time, and take each phase through all directories.  Nothing expires
+ * meanwhile, so no entry is purged while it is staged or listed.
  *
- * One job at a time, so nothing is purged while it is being staged. */
+ * A request fails when a directory is stalled.  A hung step keeps only its own directory's state
+ * and the operation, which therefore has a copy of the request. */
 #include "broker/shard/trash/trash.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
 
-#include "broker/log/start_marker.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/trash/staged_names.h"
 #include "broker/shard/trash/trash_index.h"
 #include "broker/shard/trash/trash_manifest.h"
 #include "broker/shard/trash/trash_remnants.h"
 #include "broker/shard/trash/trash_retention.h"
 #include "broker/shard/trash/trash_stage.h"
 #include "cluster/rpc.pb-c.h"
+#include "common/base/arena_pb.h"
 #include "common/base/log.h"
 #include "common/base/uuid_pb.h"
 
@@ -31,33 +35,61 @@
 #define MARGIN_BYTES_MAX (INT64_C(4) << 30)
 #define ENTRIES_MAX 50000 /* of one rank in one log directory; then the oldest go */
 #define TRIM_MARGINS 2    /* repeated trims leave so many times the free space of other entries */
+#define REQUEST_POLL_MS 100
 
+enum phase { PHASE_FIND, PHASE_STAGE, PHASE_LIST, PHASE_PACK, PHASE_PURGE, PHASE_END };
+
+struct operation { /* a request in progress; a step's job owns it while it runs */
+	struct trash *trash;
+	struct trash_call *call; /* gone if trash->operation is another one */
+	struct arena mem;
+	const Weir__TrashRequest *request;
+	enum phase phase;
+	int dir;
+	bool is_running;
+	struct job pack_job;
+	struct prng prng;
+	struct trash_source **sources; /* of each replica to stage */
+	struct strmap names;           /* of the selected entries */
+	Weir__TrashEntries list;       /* points into the indexes */
+	enum kerr error;
+	struct str message;
+};
+struct trash_dir {
+	struct trash *trash;
+	int dir;
+	struct job job;
+	bool is_busy;
+	_Atomic bool has_changed, knows_staged;
+	struct staged_names staged;
+	/* The job's, while there is one. */
+	struct operation *operation; /* NULL: it only expires */
+	struct trash_index index;
+	int64_t expires_ms; /* of the next entry */
+	int64_t measure_ms; /* when the entries are measured next; 0: never */
+	bool has_trims;
+	int64_t trim_evicted_ms; /* a repeated one, before its time; 0: never */
+	int64_t floor_ms;        /* trash_retention.h */
+};
 struct trash {
 	struct broker *broker;
 	struct env *env; /* shard 0's */
 	struct timer timer;
-	struct job job;
-	bool is_busy, is_stopped;
+	bool is_stopped;
 	struct list calls;
+	struct operation *operation;
+	struct prng prng;
 	_Atomic int32_t n_changing;
-	_Atomic bool has_changed;
-	_Atomic bool has_staged[BROKER_DIRS_MAX];
 	_Atomic int64_t urgent_until_ms;
 	_Atomic int64_t reclaimable_bytes[BROKER_DIRS_MAX];
-	/* The job's, while there is one. */
-	struct trash_call *call; /* NULL: it only expires */
-	struct prng prng;
-	struct trash_index index[BROKER_DIRS_MAX];
-	int64_t expires_ms[BROKER_DIRS_MAX]; /* of the next entry */
-	int64_t measure_ms[BROKER_DIRS_MAX]; /* when the entries are measured next; 0: never */
-	bool has_trims[BROKER_DIRS_MAX];
-	int64_t trim_evicted_ms[BROKER_DIRS_MAX]; /* a repeated one, before its time; 0: never */
-	int64_t floor_ms;                         /* trash_retention.h */
+	struct trash_dir dirs[BROKER_DIRS_MAX];
 };
 
-static void start_job(void *trash);
+static void start_jobs(void *trash);
 static void work(struct job *);
 static void finish_job(struct job *);
+static void pack_response(struct job *);
+static enum err scan_dir(struct trash *, int dir, enum trash_scan);
 
 struct trash *trash_new(struct broker *b)
 {
@@ -68,18 +100,20 @@ struct trash *trash_new(struct broker *b)
 	prng_seed(&t->prng, seed);
 	t->broker = b;
 	t->env = b->shards[0]->env;
-	t->job = (struct job){ .work = work, .done = finish_job };
-	timer_init(&t->timer, start_job, t);
+	timer_init(&t->timer, start_jobs, t);
 	list_init(&t->calls);
 	for (int i = 0; i < b->dirs->n; i++) {
-		struct trash_index *x = &t->index[i];
+		struct trash_dir *d = &t->dirs[i];
 
-		*x = (struct trash_index){ .env = t->env, .root = b->dirs->v[i].path };
-		strmap_init(&x->rows, seed);
-		if (!b->dirs->v[i].is_unusable && trash_index_scan(x, TRASH_SCAN_START))
-			t->has_changed = x->has_staged = true; /* unknown */
-		t->has_staged[i] = x->has_staged;
-		t->expires_ms[i] = x->rows.n > 0 ? 0 : TRASH_NEVER;
+		d->trash = t;
+		d->dir = i;
+		d->job = (struct job){ .work = work, .done = finish_job, .disk = dirs_get_disk(i) };
+		d->index = (struct trash_index){ .env = t->env, .root = b->dirs->v[i].path };
+		strmap_init(&d->index.rows, seed);
+		d->knows_staged = b->dirs->v[i].is_unusable;
+		if (!b->dirs->v[i].is_unusable && scan_dir(t, i, TRASH_SCAN_START))
+			d->has_changed = true;
+		d->expires_ms = d->index.rows.n > 0 ? 0 : TRASH_NEVER;
 	}
 	return t;
 }
@@ -95,10 +129,20 @@ void trash_stop(struct trash *t)
 	timer_clear(t->env, &t->timer);
 }
 
+static void free_operation(struct operation *op)
+{
+	mem_free(op->list.entries);
+	strmap_fini(&op->names);
+	arena_fini(&op->mem);
+	mem_free(op);
+}
+
 void trash_free(struct trash *t)
 {
-	for (int i = 0; i < t->broker->dirs->n; i++)
-		trash_index_fini(&t->index[i]);
+	for (int i = 0; i < t->broker->dirs->n; i++) {
+		trash_index_fini(&t->dirs[i].index);
+		staged_names_fini(&t->dirs[i].staged);
+	}
 	mem_free(t);
 }
 
@@ -143,7 +187,8 @@ void trash_begin_change(struct trash *t)
 
 void trash_end_change(struct trash *t)
 {
-	atomic_store(&t->has_changed, true);
+	for (int i = 0; i < t->broker->dirs->n; i++)
+		atomic_store(&t->dirs[i].has_changed, true);
 	atomic_fetch_sub(&t->n_changing, 1);
 }
 
@@ -154,9 +199,11 @@ int trash_find_staged(const struct shard *s, struct uuid topic_id, int32_t parti
 
 	for (int i = 0; b->trash && i < b->dirs->n; i++) {
 		Weir__TrashEntry *entry = NULL;
-		enum err e = ERR_NOT_FOUND;
+		enum err e;
 
-		if (atomic_load(&b->trash->has_staged[i]))
+		if (atomic_load(&b->trash->dirs[i].knows_staged))
+			e = staged_names_find(&b->trash->dirs[i].staged, topic_id, partition);
+		else
 			e = trash_stage_read(s->env, b->dirs->v[i].path, topic_id, partition,
 					     &entry);
 		trash_manifest_free(entry);
@@ -176,7 +223,7 @@ static void queue_call(struct call *call)
 
 	c->since_ms = env_mono_ms(t->env);
 	list_push_back(&t->calls, &c->node);
-	start_job(t);
+	start_jobs(t);
 }
 
 void trash_send(struct trash_call *c)
@@ -188,69 +235,247 @@ void trash_send(struct trash_call *c)
 
 static bool is_measurement_due(const struct trash *t, int dir)
 {
-	return t->measure_ms[dir] != 0 && t->measure_ms[dir] <= env_mono_ms(t->env);
+	return t->dirs[dir].measure_ms != 0 && t->dirs[dir].measure_ms <= env_mono_ms(t->env);
 }
 
-static bool has_work(const struct trash *t)
+static bool has_work(const struct trash *t, int dir)
+{
+	const struct trash_dir *d = &t->dirs[dir];
+
+	return atomic_load(&d->has_changed) ||
+	       (d->expires_ms != TRASH_NEVER &&
+		(d->expires_ms <= env_mono_ms(t->env) || trash_is_short(t->broker, dir, 0) ||
+		 (d->has_trims && trash_is_short_for_trims(t->broker, dir)) ||
+		 is_measurement_due(t, dir) ||
+		 d->floor_ms != trash_retention_get_floor(t->broker->shards[0])));
+}
+
+static void submit_job(struct trash_dir *d, struct operation *op)
+{
+	d->operation = op;
+	d->floor_ms = trash_retention_get_floor(d->trash->broker->shards[0]);
+	d->is_busy = true;
+	env_submit(d->trash->env, &d->job);
+}
+
+static const void *copy_message(struct arena *mem, const ProtobufCMessage *m)
+{
+	uint8_t *at = arena_must(mem, protobuf_c_message_get_packed_size(m) + 1);
+	size_t n = protobuf_c_message_pack(m, at);
+	ProtobufCAllocator allocator = arena_pb(mem);
+	const ProtobufCMessage *copy = protobuf_c_message_unpack(m->descriptor, &allocator, n, at);
+
+	ASSERT(copy);
+	return copy;
+}
+
+static void begin_operation(struct trash *t, struct trash_call *c)
+{
+	struct operation *op = t->operation = mem_alloc(sizeof(*op));
+	const Weir__TrashRequest *m;
+
+	list_remove(&c->node);
+	*op = (struct operation){ .trash = t, .call = c, .list = WEIR__TRASH_ENTRIES__INIT };
+	arena_init(&op->mem, SIZE_MAX);
+	m = op->request = copy_message(&op->mem, &c->request->base);
+	op->phase = m->n_stage > 0 ? PHASE_FIND : PHASE_LIST;
+	prng_seed(&op->prng, prng_u64(&t->prng));
+	strmap_init(&op->names, prng_u64(&t->prng));
+	for (size_t i = 0; i < m->n_directories; i++)
+		strmap_put(&op->names, str_of(m->directories[i]), op);
+	op->sources = arena_must(&op->mem, sizeof(*op->sources) * (m->n_stage + 1));
+	for (size_t i = 0; i < m->n_stage; i++)
+		op->sources[i] = arena_must(&op->mem, sizeof(**op->sources) *
+							      (m->stage[i]->n_directories + 1));
+}
+
+static void end_operation(struct trash *t, enum kerr error, struct str message)
+{
+	struct operation *op = t->operation;
+	struct trash_call *c = op->call;
+
+	c->error = error;
+	if (error)
+		c->text = arena_str(c->arena, message);
+	t->operation = NULL;
+	if (!op->is_running)
+		free_operation(op);
+	timer_after_ms(t->env, &t->timer, list_empty(&t->calls) ? TICK_MS : 0);
+	call_return(&c->call);
+}
+
+static void refuse(struct operation *op, enum kerr error, struct str message)
+{
+	op->error = error;
+	op->message = message;
+}
+
+static void refuse_staging(struct operation *op, const Weir__TrashStage *m, enum err e)
+{
+	refuse(op, KERR_KAFKA_STORAGE_ERROR,
+	       arena_printf(&op->mem, "%.255s cannot be prepared: %s",
+			    m->n_directories > 0 ? m->directories[0] : "", err_text(e)));
+}
+
+static void check_sources(struct operation *op)
+{
+	for (size_t i = 0; i < op->request->n_stage && !op->error; i++) {
+		const Weir__TrashStage *m = op->request->stage[i];
+
+		if (m->n_directories == 0)
+			refuse_staging(op, m, ERR_INVALID);
+		for (size_t k = 0; k < m->n_directories && !op->error; k++)
+			if (!op->sources[i][k].entry)
+				refuse_staging(op, m, ERR_NOT_FOUND);
+	}
+}
+
+static void end_step(struct operation *op)
+{
+	op->is_running = false;
+	if (op->phase != PHASE_PACK && ++op->dir < op->trash->broker->dirs->n)
+		return;
+	if (op->phase == PHASE_FIND)
+		check_sources(op);
+	op->dir = 0;
+	op->phase++;
+}
+
+static void find_remnants(struct operation *op, const struct trash_index *x, bool is_online)
+{
+	const Weir__TrashRequest *m = op->request;
+
+	if (m->find_remnants && m->purge && m->topic)
+		trash_remnants_find(&op->mem, x, is_online, m, &op->list);
+}
+
+/* In place of a step. */
+static void note_offline_dir(struct operation *op)
+{
+	const char *root = op->trash->broker->dirs->v[op->dir].path;
+
+	if (op->phase == PHASE_LIST)
+		find_remnants(op, &(struct trash_index){ .root = root }, false);
+	for (size_t i = 0; i < op->request->n_stage && !op->error; i++)
+		for (size_t k = 0; k < op->request->stage[i]->n_directories && !op->error; k++)
+			if (op->sources[i][k].root == root)
+				refuse_staging(op, op->request->stage[i], ERR_IO);
+}
+
+/* -1: none.  Packing needs no disk, and writes into the caller's memory. */
+static int find_stalled_dir(const struct operation *op)
+{
+	const struct dirs *dirs = op->trash->broker->dirs;
+
+	for (int i = 0; op->phase != PHASE_PACK && op->phase != PHASE_END && i < dirs->n; i++)
+		if (dirs_is_stalled(dirs, i) &&
+		    (!atomic_load(&dirs->v[i].offline) || (op->is_running && op->dir == i)))
+			return i;
+	return -1;
+}
+
+static void finish_packing(struct job *job)
+{
+	struct operation *op = CONTAINER_OF(job, struct operation, pack_job);
+
+	end_step(op);
+	start_jobs(op->trash);
+}
+
+static void start_step(struct trash *t, struct operation *op)
+{
+	while (op->phase != PHASE_PACK && op->phase != PHASE_END &&
+	       atomic_load(&t->broker->dirs->v[op->dir].offline)) {
+		note_offline_dir(op);
+		end_step(op);
+	}
+	if (op->phase == PHASE_END) {
+		end_operation(t, op->error, op->message);
+	} else if (op->phase == PHASE_PACK) {
+		op->is_running = true;
+		op->pack_job = (struct job){ .work = pack_response, .done = finish_packing };
+		env_submit(t->env, &op->pack_job);
+	} else if (!t->dirs[op->dir].is_busy) {
+		op->is_running = true;
+		submit_job(&t->dirs[op->dir], op);
+	}
+}
+
+static void start_expiry(struct trash *t)
 {
 	for (int i = 0; i < t->broker->dirs->n; i++)
-		if (t->expires_ms[i] != TRASH_NEVER &&
-		    (t->expires_ms[i] <= env_mono_ms(t->env) || trash_is_short(t->broker, i, 0) ||
-		     (t->has_trims[i] && trash_is_short_for_trims(t->broker, i)) ||
-		     is_measurement_due(t, i) ||
-		     t->floor_ms != trash_retention_get_floor(t->broker->shards[0])))
-			return true;
-	return atomic_load(&t->has_changed);
+		if (!t->dirs[i].is_busy && has_work(t, i))
+			submit_job(&t->dirs[i], NULL);
 }
 
-static void start_job(void *trash)
+static void continue_operation(struct trash *t)
+{
+	int stalled = find_stalled_dir(t->operation);
+	char text[SMALL_PATH_MAX + 128];
+
+	timer_after_ms(t->env, &t->timer, REQUEST_POLL_MS);
+	if (stalled < 0) {
+		if (!t->operation->is_running)
+			start_step(t, t->operation);
+		return;
+	}
+	snprintf(text, sizeof(text),
+		 "the trash in %s cannot be read: its disk is stalled; retry when it responds",
+		 t->broker->dirs->v[stalled].path);
+	start_expiry(t); /* repeated requests must not keep the other disks from it */
+	end_operation(t, KERR_KAFKA_STORAGE_ERROR, str_of(text));
+}
+
+static void start_jobs(void *trash)
 {
 	struct trash *t = trash;
 	struct trash_call *c = LIST_FIRST(&t->calls, struct trash_call, node);
 
-	if (t->is_busy || t->is_stopped)
+	if (t->is_stopped)
 		return;
-	timer_clear(t->env, &t->timer);
-	if (c && atomic_load(&t->n_changing) > 0 &&
-	    env_mono_ms(t->env) - c->since_ms < CHANGE_WAIT_MS) {
-		timer_after_ms(t->env, &t->timer, CHANGE_POLL_MS);
-		return;
-	}
-	if (!c && !has_work(t)) {
-		timer_after_ms(t->env, &t->timer, TICK_MS);
+	if (c && !t->operation &&
+	    (atomic_load(&t->n_changing) == 0 ||
+	     env_mono_ms(t->env) - c->since_ms >= CHANGE_WAIT_MS))
+		begin_operation(t, c);
+	if (t->operation) {
+		continue_operation(t);
 		return;
 	}
-	if (c)
-		list_remove(&c->node);
-	t->call = c;
-	t->floor_ms = trash_retention_get_floor(t->broker->shards[0]);
-	t->is_busy = true;
-	env_submit(t->env, &t->job);
+	timer_after_ms(t->env, &t->timer, c ? CHANGE_POLL_MS : TICK_MS);
+	if (!c)
+		start_expiry(t);
 }
 
 static void finish_job(struct job *job)
 {
-	struct trash *t = CONTAINER_OF(job, struct trash, job);
-	struct trash_call *c = t->call;
+	struct trash_dir *d = CONTAINER_OF(job, struct trash_dir, job);
+	struct trash *t = d->trash;
 
-	t->is_busy = false;
-	if (!t->is_stopped)
-		timer_after_ms(t->env, &t->timer, list_empty(&t->calls) ? TICK_MS : 0);
-	if (c)
-		call_return(&c->call);
+	d->is_busy = false;
+	if (d->operation && d->operation != t->operation)
+		free_operation(d->operation);
+	else if (d->operation)
+		end_step(d->operation);
+	if (t->operation)
+		start_jobs(t);
 }
 
 /* ---- in the job ------------------------------------------------------------------------------ */
 
 static enum err scan_dir(struct trash *t, int dir, enum trash_scan how)
 {
-	enum err e = trash_index_scan(&t->index[dir], how);
+	struct trash_dir *d = &t->dirs[dir];
+	enum err e, loaded;
 
-	if (e == ERR_NOFILES)
-		atomic_store(&t->has_changed, true);
-	if (!e || t->index[dir].has_staged)
-		atomic_store(&t->has_staged[dir], t->index[dir].has_staged);
-	return e;
+	atomic_store(&d->has_changed, false);
+	e = trash_index_scan(&d->index, how);
+	d->index.has_staged |= e != ERR_OK; /* unknown */
+	loaded = staged_names_load(&d->staged, &d->index);
+	if (!loaded)
+		atomic_store(&d->knows_staged, true);
+	if (e == ERR_NOFILES || loaded == ERR_NOFILES)
+		atomic_store(&d->has_changed, true);
+	return e ? e : loaded;
 }
 
 static enum err remove_row(struct trash *t, int dir, struct trash_row *row, const char *why)
@@ -258,7 +483,7 @@ static enum err remove_row(struct trash *t, int dir, struct trash_row *row, cons
 	log_info("trash", "entry removed", F_Z("topic", row->entry->topic),
 		 F_I64("partition", row->entry->partition), F_I64("from", row->entry->start),
 		 F_I64("to", row->entry->end), F_Z("why", why));
-	return trash_index_remove(&t->index[dir], row);
+	return trash_index_remove(&t->dirs[dir].index, row);
 }
 
 /* Asks the disk itself: what space.h knows is a second old. */
@@ -266,16 +491,16 @@ static bool lacks_space(struct trash *t, int dir, enum trash_rank rank)
 {
 	int64_t left, total, margins = rank == TRASH_REPEATED_TRIM ? TRIM_MARGINS : 1;
 
-	return !t->env->files->space(t->env, t->index[dir].root, &left, &total) &&
+	return !t->env->files->space(t->env, t->dirs[dir].index.root, &left, &total) &&
 	       left / margins < wanted_free_bytes(t->broker, total);
 }
 
 /* The last trim that extends an entry gets the whole retention, too. */
-static int64_t find_expiry(const struct trash *t, const struct trash_row *row)
+static int64_t find_expiry(const struct trash_dir *d, const struct trash_row *row)
 {
 	if (row->since_ms == TRASH_NEVER)
 		return TRASH_NEVER;
-	return row->since_ms + trash_retention_apply_floor(row->entry, t->floor_ms) +
+	return row->since_ms + trash_retention_apply_floor(row->entry, d->floor_ms) +
 	       (row->rank == TRASH_REPEATED_TRIM ? TRASH_EXTEND_MS(row->entry->keep_ms) : 0);
 }
 
@@ -283,24 +508,25 @@ static int64_t find_expiry(const struct trash *t, const struct trash_row *row)
  * entries are about to go. */
 static void update_ranks(struct trash *t, int dir, int64_t now_ms, uint32_t counts[TRASH_RANKS])
 {
-	struct trash_index *x = &t->index[dir];
+	struct trash_index *x = &t->dirs[dir].index;
 	bool is_crowded = x->rows.n > ENTRIES_MAX || lacks_space(t, dir, TRASH_REPEATED_TRIM);
 
 	STRMAP_FOR (slot, &x->rows) {
 		struct trash_row *row = slot->value;
 
-		if (row->rank == TRASH_SINGLE_TRIM && (is_crowded || find_expiry(t, row) <= now_ms))
+		if (row->rank == TRASH_SINGLE_TRIM &&
+		    (is_crowded || find_expiry(&t->dirs[dir], row) <= now_ms))
 			(void)!trash_index_refresh(x, row);
 		counts[row->rank]++;
 	}
-	t->has_trims[dir] = counts[TRASH_OTHER] < x->rows.n;
+	t->dirs[dir].has_trims = counts[TRASH_OTHER] < x->rows.n;
 }
 
 /* An evicted trim frees its space only when the log has removed its own links, too.  Other entries
  * wait for that, but only briefly while producers are refused. */
 static bool may_evict(const struct trash *t, int dir, enum trash_rank rank, bool is_full)
 {
-	int64_t evicted_ms = t->trim_evicted_ms[dir];
+	int64_t evicted_ms = t->dirs[dir].trim_evicted_ms;
 
 	return rank == TRASH_REPEATED_TRIM || evicted_ms == 0 ||
 	       env_mono_ms(t->env) - evicted_ms >= (is_full ? FULL_GRACE_MS : URGENT_MS);
@@ -308,7 +534,7 @@ static bool may_evict(const struct trash *t, int dir, enum trash_rank rank, bool
 
 static void expire_dir(struct trash *t, int dir)
 {
-	struct trash_index *x = &t->index[dir];
+	struct trash_index *x = &t->dirs[dir].index;
 	int64_t now_ms = env_mono_ms(t->env);
 	/* A file system may refuse writes and still report free bytes. */
 	bool is_full = atomic_load(&t->broker->dirs->v[dir].is_full), is_short = true;
@@ -318,7 +544,7 @@ static void expire_dir(struct trash *t, int dir)
 	update_ranks(t, dir, now_ms, counts);
 	rows = trash_index_sort(x);
 	for (uint32_t i = 0, n = x->rows.n; i < n; i++) {
-		int64_t expires_ms = find_expiry(t, rows[i]);
+		int64_t expires_ms = find_expiry(&t->dirs[dir], rows[i]);
 		enum trash_rank rank = rows[i]->rank;
 		const char *why = NULL;
 
@@ -332,12 +558,12 @@ static void expire_dir(struct trash *t, int dir)
 		else if (counts[rank] > ENTRIES_MAX)
 			why = "too many entries";
 		if (!why || remove_row(t, dir, rows[i], why)) {
-			t->expires_ms[dir] = i64_min(t->expires_ms[dir], expires_ms);
+			t->dirs[dir].expires_ms = i64_min(t->dirs[dir].expires_ms, expires_ms);
 			continue;
 		}
 		counts[rank]--;
 		if (rank == TRASH_REPEATED_TRIM && expires_ms > now_ms)
-			t->trim_evicted_ms[dir] = now_ms;
+			t->dirs[dir].trim_evicted_ms = now_ms;
 	}
 	mem_free(rows);
 }
@@ -346,7 +572,7 @@ static void expire_dir(struct trash *t, int dir)
  * without notice, so it counts only as measured, and is measured periodically. */
 static void count_reclaimable(struct trash *t, int dir)
 {
-	struct trash_index *x = &t->index[dir];
+	struct trash_index *x = &t->dirs[dir].index;
 	bool is_due = is_measurement_due(t, dir), has_parts = false;
 	struct map counted;
 	int64_t bytes = 0;
@@ -369,71 +595,61 @@ static void count_reclaimable(struct trash *t, int dir)
 	map_fini(&counted);
 	atomic_store(&t->reclaimable_bytes[dir], bytes);
 	if (!has_parts)
-		t->measure_ms[dir] = 0;
-	else if (is_due || t->measure_ms[dir] == 0)
-		t->measure_ms[dir] =
+		t->dirs[dir].measure_ms = 0;
+	else if (is_due || t->dirs[dir].measure_ms == 0)
+		t->dirs[dir].measure_ms =
 			env_mono_ms(t->env) + MEASURE_MS + (int64_t)x->rows.n * MEASURE_ENTRY_MS;
 }
 
-static void refuse(struct trash_call *c, enum kerr error, struct str message)
+static void find_sources(struct operation *op, struct trash_index *x)
 {
-	c->error = error;
-	c->text = message;
+	for (size_t i = 0; i < op->request->n_stage; i++) {
+		const Weir__TrashStage *m = op->request->stage[i];
+
+		for (size_t k = 0; k < m->n_directories && !op->error; k++) {
+			struct trash_row *row = strmap_find(&x->rows, str_of(m->directories[k]));
+			enum err e;
+
+			if (!row || op->sources[i][k].entry)
+				continue;
+			if ((e = trash_index_refresh(x, row)))
+				refuse_staging(op, m, e);
+			op->sources[i][k] =
+				(struct trash_source){ x->root,
+						       copy_message(&op->mem, &row->entry->base) };
+		}
+	}
 }
 
-/* No checkpoint has the log start of a replica that has just been restored. */
-static enum err mark_start(struct trash *t, int dir, const char *name, int64_t start)
+/* In the directory of its last source.  Earlier ones lie elsewhere if the replica has moved. */
+static enum err stage_replica(struct operation *op, const Weir__TrashStage *m,
+			      const struct trash_source *v)
 {
-	char path[SMALL_PATH_MAX];
+	struct trash *t = op->trash;
+	struct trash_index *x = &t->dirs[op->dir].index;
+	struct trash_row *row = strmap_find(&x->rows, str_of(m->directories[m->n_directories - 1]));
+	char name[LOGDIR_NAME_MAX];
+	int64_t bytes = 0;
+	struct uuid id;
 	enum err e;
 
-	if (start == 0)
+	if (v[m->n_directories - 1].root != x->root)
 		return ERR_OK;
-	snprintf(path, sizeof(path), "%s/%s", t->index[dir].root, name);
-	e = start_marker_put(t->env, path, start);
-	return e ? e : t->env->files->sync_dir(t->env, path);
-}
-
-static void stage_replica(struct trash *t, const Weir__TrashStage *m, struct strmap *staged)
-{
-	struct trash_source *v = mem_alloc(sizeof(*v) * (m->n_directories + 1));
-	struct trash_call *c = t->call;
-	struct trash_row *row = NULL;
-	char name[LOGDIR_NAME_MAX];
-	int dir = 0;
-	struct uuid id;
-	enum err e = uuid_of(&m->topic_id, &id) && m->n_directories > 0 ? ERR_OK : ERR_INVALID;
-	int64_t bytes = 0;
-
-	for (size_t i = 0; !e && i < m->n_directories; i++) {
-		for (dir = 0; dir < t->broker->dirs->n; dir++)
-			if ((row = strmap_find(&t->index[dir].rows, str_of(m->directories[i]))))
-				break;
-		if (!row || !dirs_check(t->broker->dirs, dir)) {
-			e = ERR_NOT_FOUND;
-			break;
-		}
-		e = trash_index_refresh(&t->index[dir], row);
-		v[i] = (struct trash_source){ t->index[dir].root, row->entry };
-		bytes += trash_stage_copies(row->entry) ? row->entry->bytes : 0;
-	}
-	if (!e && bytes > 0 && trash_is_short(t->broker, dir, bytes))
-		e = ERR_NOSPACE;
-	if (!e) {
-		atomic_store(&t->has_staged[dir], true);
-		e = trash_stage(t->env, v, m->n_directories, id, prng_uuid(&t->prng), name);
-		if (!e)
-			e = mark_start(t, dir, name, v[0].entry->start);
-		if (!e && strcmp(name, row->name) == 0)
-			trash_index_forget(&t->index[dir], row);
-	}
-	if (e)
-		refuse(c, KERR_KAFKA_STORAGE_ERROR,
-		       arena_printf(c->arena, "%.255s cannot be prepared: %s",
-				    m->n_directories > 0 ? m->directories[0] : "", err_text(e)));
-	else
-		strmap_put(staged, arena_str(c->arena, str_of(name)), t);
-	mem_free(v);
+	if (!uuid_of(&m->topic_id, &id))
+		return ERR_INVALID;
+	if (!row)
+		return ERR_NOT_FOUND;
+	for (size_t i = 0; i < m->n_directories; i++)
+		bytes += trash_stage_copies(v[i].entry) ? v[i].entry->bytes : 0;
+	if (bytes > 0 && trash_is_short(t->broker, op->dir, bytes))
+		return ERR_NOSPACE;
+	atomic_store(&t->dirs[op->dir].has_changed, true);
+	if ((e = trash_stage(t->env, v, m->n_directories, id, prng_uuid(&op->prng), name)))
+		return e;
+	if (strcmp(name, row->name) == 0)
+		trash_index_forget(x, row);
+	strmap_put(&op->names, arena_str(&op->mem, str_of(name)), op);
+	return ERR_OK;
 }
 
 static bool is_selected(const Weir__TrashRequest *m, const struct strmap *names,
@@ -443,17 +659,16 @@ static bool is_selected(const Weir__TrashRequest *m, const struct strmap *names,
 	       (names->n == 0 || strmap_find(names, str_of(row->name)));
 }
 
-static void refuse_unreadable(struct trash *t, int dir, enum err e)
+static void refuse_unreadable(struct operation *op, const char *root, enum err e)
 {
-	refuse(t->call, KERR_KAFKA_STORAGE_ERROR,
-	       arena_printf(t->call->arena, "the trash in %s cannot be read: %s",
-			    t->index[dir].root, err_text(e)));
+	refuse(op, KERR_KAFKA_STORAGE_ERROR,
+	       arena_printf(&op->mem, "the trash in %s cannot be read: %s", root, err_text(e)));
 }
 
-static void list_selected(struct trash *t, int dir, const struct strmap *names,
-			  Weir__TrashEntries *list)
+static void list_selected(struct trash *t, int dir, struct operation *op)
 {
-	struct trash_index *x = &t->index[dir];
+	Weir__TrashEntries *list = &op->list;
+	struct trash_index *x = &t->dirs[dir].index;
 	struct map counted;
 	enum err failed;
 
@@ -464,124 +679,117 @@ static void list_selected(struct trash *t, int dir, const struct strmap *names,
 		struct trash_row *row = slot->value;
 		Weir__TrashEntry *e = row->entry;
 
-		if (!is_selected(t->call->request, names, row))
+		if (!is_selected(op->request, &op->names, row))
 			continue;
 		if (dirs_check(t->broker->dirs, dir) && (failed = trash_index_refresh(x, row)))
-			refuse_unreadable(t, dir, failed);
+			refuse_unreadable(op, x->root, failed);
 		trash_index_measure(x, row, &counted);
 		e->has_staged = e->staged = trash_stage_is_name(row->name);
 		e->has_expires_in_ms = row->since_ms != TRASH_NEVER;
-		e->expires_in_ms = i64_max(find_expiry(t, row) - env_mono_ms(t->env), 0);
+		e->expires_in_ms =
+			i64_max(find_expiry(&t->dirs[dir], row) - env_mono_ms(t->env), 0);
 		list->entries[list->n_entries++] = e;
 	}
 	map_fini(&counted);
 }
 
-static void pack_response(struct trash *t, Weir__TrashEntries *list)
+static void pack_response(struct job *job)
 {
+	struct operation *op = CONTAINER_OF(job, struct operation, pack_job);
 	Weir__Response response = WEIR__RESPONSE__INIT;
 	Weir__Status ok = WEIR__STATUS__INIT;
 	uint8_t *at;
 
+	if (op->error)
+		return;
 	response.status = &ok;
 	response.body_case = WEIR__RESPONSE__BODY_TRASH;
-	response.trash = list;
-	if ((at = arena_alloc(t->call->arena, weir__response__get_packed_size(&response))))
-		t->call->text = (struct str){ (char *)at, weir__response__pack(&response, at) };
+	response.trash = &op->list;
+	if ((at = arena_alloc(op->call->arena, weir__response__get_packed_size(&response))))
+		op->call->text = (struct str){ (char *)at, weir__response__pack(&response, at) };
 	else
-		refuse(t->call, KERR_MESSAGE_TOO_LARGE,
+		refuse(op, KERR_MESSAGE_TOO_LARGE,
 		       STR("The trash has too many entries for one response: name a topic."));
 }
 
-static void pack_selected(struct trash *t, const struct strmap *names)
+static void purge_selected(struct trash *t, int dir, struct operation *op)
 {
-	const Weir__TrashRequest *m = t->call->request;
-	Weir__TrashEntries list = WEIR__TRASH_ENTRIES__INIT;
-	struct arena mem;
-
-	arena_init(&mem, SIZE_MAX);
-	for (int i = 0; i < t->broker->dirs->n; i++)
-		list_selected(t, i, names, &list);
-	if (m->find_remnants && m->purge && m->topic)
-		trash_remnants_find(&mem, t->broker->dirs, t->index, m, &list);
-	if (!t->call->error)
-		pack_response(t, &list);
-	mem_free(list.entries);
-	arena_fini(&mem);
-}
-
-static void purge_selected(struct trash *t, int dir, const struct strmap *names)
-{
-	struct trash_row **rows = trash_index_sort(&t->index[dir]);
-	uint32_t n = t->index[dir].rows.n;
+	struct trash_row **rows = trash_index_sort(&t->dirs[dir].index);
+	uint32_t n = t->dirs[dir].index.rows.n;
 	enum err e;
 
 	for (uint32_t i = 0; i < n; i++)
-		if (is_selected(t->call->request, names, rows[i]) &&
-		    (e = remove_row(t, dir, rows[i], "purged")) && !t->call->error)
-			refuse(t->call, KERR_KAFKA_STORAGE_ERROR,
-			       arena_printf(t->call->arena, "an entry in %s cannot be removed: %s",
-					    t->index[dir].root, err_text(e)));
+		if (is_selected(op->request, &op->names, rows[i]) &&
+		    (e = remove_row(t, dir, rows[i], "purged")) && !op->error)
+			refuse(op, KERR_KAFKA_STORAGE_ERROR,
+			       arena_printf(&op->mem, "an entry in %s cannot be removed: %s",
+					    t->dirs[dir].index.root, err_text(e)));
 	mem_free(rows);
 	/* A power failure must not bring them back. */
-	if (t->index[dir].rows.n < n &&
-	    t->env->files->sync_dir(t->env, t->index[dir].root) == ERR_IO)
+	if (t->dirs[dir].index.rows.n < n &&
+	    t->env->files->sync_dir(t->env, t->dirs[dir].index.root) == ERR_IO)
 		dirs_fail(t->broker->dirs, dir);
+	if (t->dirs[dir].index.has_staged)
+		atomic_store(&t->dirs[dir].has_changed, true);
 	atomic_store(&t->urgent_until_ms, env_mono_ms(t->env) + URGENT_MS);
 }
 
-/* A list that lacks entries would be taken for the truth by `weir topics undelete`. */
-static void scan_for_call(struct trash *t)
+static void run_step(struct trash *t, int dir, struct operation *op)
 {
+	const Weir__TrashRequest *m = op->request;
+	struct trash_index *x = &t->dirs[dir].index;
 	enum err e;
 
-	for (int i = 0; i < t->broker->dirs->n; i++)
-		if (dirs_check(t->broker->dirs, i) && (e = scan_dir(t, i, TRASH_SCAN_STRAYS)))
-			refuse_unreadable(t, i, e);
+	if (op->phase == PHASE_PURGE) {
+		if (m->purge && m->n_stage == 0)
+			purge_selected(t, dir, op);
+	} else if (op->phase == PHASE_STAGE) {
+		for (size_t i = 0; i < m->n_stage && !op->error; i++)
+			if ((e = stage_replica(op, m->stage[i], op->sources[i])))
+				refuse_staging(op, m->stage[i], e);
+	} else if ((e = scan_dir(t, dir, TRASH_SCAN_STRAYS))) {
+		/* `weir topics undelete` would take an incomplete list for the truth. */
+		refuse_unreadable(op, x->root, e);
+	} else if (op->phase == PHASE_FIND) {
+		find_sources(op, x);
+	} else if (!op->error) {
+		list_selected(t, dir, op);
+		find_remnants(op, x, true);
+	}
 }
 
-static void serve_call(struct trash *t)
+static void forget_entries(struct trash_dir *d)
 {
-	struct trash_call *c = t->call;
-	const Weir__TrashRequest *m = c->request;
-	struct strmap names;
+	uint64_t seed = d->index.rows.seed;
 
-	strmap_init(&names, prng_u64(&t->prng));
-	scan_for_call(t);
-	for (size_t i = 0; i < m->n_stage && !c->error; i++)
-		stage_replica(t, m->stage[i], &names);
-	if (m->n_stage > 0)
-		scan_for_call(t);
-	for (size_t i = 0; i < m->n_directories; i++)
-		strmap_put(&names, str_of(m->directories[i]), t);
-	if (!c->error)
-		pack_selected(t, &names);
-	for (int i = 0; m->purge && m->n_stage == 0 && i < t->broker->dirs->n; i++)
-		if (dirs_check(t->broker->dirs, i))
-			purge_selected(t, i, &names);
-	strmap_fini(&names);
+	trash_index_fini(&d->index);
+	strmap_init(&d->index.rows, seed);
+	d->expires_ms = TRASH_NEVER;
+	atomic_store(&d->has_changed, false);
+	atomic_store(&d->trash->reclaimable_bytes[d->dir], 0);
 }
 
 static void work(struct job *job)
 {
-	struct trash *t = CONTAINER_OF(job, struct trash, job);
-	bool has_changed = atomic_exchange(&t->has_changed, false);
+	struct trash_dir *d = CONTAINER_OF(job, struct trash_dir, job);
+	struct operation *op = d->operation;
+	struct trash *t = d->trash;
 
-	if (t->call)
-		serve_call(t);
-	for (int i = 0; i < t->broker->dirs->n; i++) {
-		t->expires_ms[i] = TRASH_NEVER;
-		if (!dirs_check(t->broker->dirs, i)) {
-			uint64_t seed = t->index[i].rows.seed;
-
-			trash_index_fini(&t->index[i]);
-			strmap_init(&t->index[i].rows, seed);
-			atomic_store(&t->reclaimable_bytes[i], 0);
-			continue;
-		}
-		if (has_changed && !t->call)
-			(void)scan_dir(t, i, TRASH_SCAN_NEW);
-		expire_dir(t, i);
-		count_reclaimable(t, i);
+	if (!dirs_check(t->broker->dirs, d->dir)) {
+		forget_entries(d);
+		if (op)
+			note_offline_dir(op);
+		return;
 	}
+	if (op)
+		run_step(t, d->dir, op);
+	if (op && op->phase != PHASE_PURGE) {
+		d->expires_ms = 0; /* in case the last step never comes */
+		return;
+	}
+	if (atomic_load(&d->has_changed))
+		(void)scan_dir(t, d->dir, TRASH_SCAN_NEW);
+	d->expires_ms = TRASH_NEVER;
+	expire_dir(t, d->dir);
+	count_reclaimable(t, d->dir);
 }

@@ -5,7 +5,7 @@
  * start.  -stray directories are listed and restored like entries, but never expire.
  *
  *   trash_put.h    shards add entries
- *   trash.c        shard 0 expires, lists, purges and stages them, one job at a time
+ *   trash.c        shard 0 expires, lists, purges and stages them, in jobs of their log directory
  *   trash_stage.h  a staged entry becomes a replica of a topic that the controller then creates
  *
  * Entries expire by the monotonic clock alone, so a restart begins their time again. */
@@ -45,6 +45,6 @@ int64_t trash_get_reclaimable_bytes(const struct trash *, int dir);
 /* Around adding an entry: requests wait for it, and see it. */
 void trash_begin_change(struct trash *);
 void trash_end_change(struct trash *);
-/* The log directory in which this replica is staged, or may be; -1: none.  Reads the disk only
- * while something is staged. */
+/* The log directory in which this replica is staged, or may be; -1: none.  Reads a directory
+ * only if it could not be listed since the start. */
 int trash_find_staged(const struct shard *, struct uuid topic_id, int32_t partition);

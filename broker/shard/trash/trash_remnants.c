@@ -4,9 +4,9 @@
 #include <stdio.h>
 
 #include "broker/log/dir_listing.h"
+#include "broker/log/format/partition_meta.h"
 #include "broker/log/journal/journal_format.h"
 #include "broker/log/segment.h"
-#include "broker/shard/dirs/dirs.h"
 #include "common/base/uuid_pb.h"
 
 #define KINDS (WEIR__REMNANT_KIND__REMNANT_UNREADABLE + 1)
@@ -119,33 +119,33 @@ static void search_name(void *arg, const struct file_name *name)
 		add_remnant(s, WEIR__REMNANT_KIND__REMNANT_CORRUPT, path);
 }
 
-void trash_remnants_find(struct arena *mem, struct dirs *dirs, const struct trash_index *indexes,
+void trash_remnants_find(struct arena *mem, const struct trash_index *index, bool is_online,
 			 const Weir__TrashRequest *m, Weir__TrashEntries *out)
 {
 	const Weir__PurgedRecords *purged = m->find_remnants;
 	struct search s = { .mem = mem,
+			    .index = index,
 			    .topic = str_of(m->topic),
 			    .is_whole = purged->whole_topic };
 
 	if (!uuid_of(&purged->topic_id, &s.topic_id))
 		return;
-	out->n_remnants = KINDS;
-	out->remnants = s.found = arena_must(mem, sizeof(Weir__Remnants *) * KINDS);
-	for (int kind = 0; kind < KINDS; kind++) {
+	if (!out->remnants)
+		out->remnants = arena_must(mem, sizeof(Weir__Remnants *) * KINDS);
+	s.found = out->remnants;
+	while (out->n_remnants < KINDS) {
+		size_t kind = out->n_remnants++;
+
 		s.found[kind] = arena_must(mem, sizeof(Weir__Remnants));
 		weir__remnants__init(s.found[kind]);
 		s.found[kind]->kind = (Weir__RemnantKind)kind;
 		s.found[kind]->paths = arena_must(mem, sizeof(char *) * PATHS_MAX);
 	}
-	map_init(&s.partitions, indexes->rows.seed);
+	map_init(&s.partitions, index->rows.seed);
 	for (size_t i = 0; i < purged->n_partitions; i++)
 		map_put(&s.partitions, (uint64_t)purged->partitions[i]->partition,
 			purged->partitions[i]);
-	for (int i = 0; i < dirs->n; i++) {
-		s.index = &indexes[i];
-		if (!dirs_check(dirs, i) ||
-		    s.index->env->files->list(s.index->env, s.index->root, search_name, &s))
-			add_remnant(&s, WEIR__REMNANT_KIND__REMNANT_UNREADABLE, s.index->root);
-	}
+	if (!is_online || index->env->files->list(index->env, index->root, search_name, &s))
+		add_remnant(&s, WEIR__REMNANT_KIND__REMNANT_UNREADABLE, index->root);
 	map_fini(&s.partitions);
 }

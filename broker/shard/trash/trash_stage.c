@@ -6,6 +6,7 @@
 #include "broker/log/log.h"
 #include "broker/log/holes.h"
 #include "broker/log/format/partition_meta.h"
+#include "broker/log/start_marker.h"
 #include "broker/log/trash_files.h"
 #include "broker/shard/trash/trash_manifest.h"
 #include "broker/shard/trash/trash_markers.h"
@@ -21,6 +22,11 @@ static void make_name(const char *topic, int32_t partition, struct uuid id, enum
 
 	snprintf(name, sizeof(name), "%s-%d", topic, partition);
 	logdir_retired_name(name, id, fate, out);
+}
+
+void trash_stage_format_name(struct uuid topic_id, int32_t partition, char name[LOGDIR_NAME_MAX])
+{
+	make_name(STAGED_TOPIC, partition, topic_id, LOGDIR_STRAY, name);
 }
 
 bool trash_stage_is_name(const char *name)
@@ -118,6 +124,19 @@ static enum err finish_stage(struct env *env, const char *root, const char *from
 	return trash_manifest_write(env, to, staged, has_records);
 }
 
+/* No checkpoint has the log start of a replica that has just been restored. */
+static enum err mark_start(struct env *env, const char *root, const char *name, int64_t start)
+{
+	char path[SMALL_PATH_MAX];
+	enum err e;
+
+	if (start == 0)
+		return ERR_OK;
+	snprintf(path, sizeof(path), "%s/%s", root, name);
+	e = start_marker_put(env, path, start);
+	return e ? e : env->files->sync_dir(env, path);
+}
+
 enum err trash_stage(struct env *env, const struct trash_source *v, size_t n, struct uuid topic_id,
 		     struct uuid unique, char name[LOGDIR_NAME_MAX])
 {
@@ -143,7 +162,7 @@ enum err trash_stage(struct env *env, const struct trash_source *v, size_t n, st
 	if (e && is_copy && logdir_remove(env, last->root, copy))
 		log_warn("trash", "an incomplete copy stays until the next start",
 			 F_Z("path", path));
-	return e;
+	return e ? e : mark_start(env, last->root, name, v[0].entry->start);
 }
 
 enum err trash_stage_read(struct env *env, const char *root, struct uuid topic_id,

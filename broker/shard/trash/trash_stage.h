@@ -24,6 +24,7 @@ must_check enum err trash_stage(struct env *, const struct trash_source *, size_
 				struct uuid topic_id, struct uuid unique,
 				char name[LOGDIR_NAME_MAX]);
 bool trash_stage_is_name(const char *name);
+void trash_stage_format_name(struct uuid topic_id, int32_t partition, char name[LOGDIR_NAME_MAX]);
 
 /* The manifest of the staged replica, for trash_manifest_free.  ERR_NOT_FOUND: there is none. */
 must_check enum err trash_stage_read(struct env *, const char *root, struct uuid topic_id,

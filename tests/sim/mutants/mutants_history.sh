@@ -9,6 +9,9 @@ by scene/a_restored_controller_is_refused_and_recovered
 mutant a_restart_forgets_the_metadata_position broker/link/seen_position.c \
 	's/if \(e \|\| f\.cluster !=/if (true || f.cluster !=/'
 by scene/restarted_brokers_keep_a_replica_that_old_metadata_lacks
+mutant a_replica_is_created_before_its_position broker/shard/partition_open.c \
+	's/< j->image_offset/< 0/'
+by scene/a_kill_before_the_position_is_saved
 mutant missing_metadata_counts_as_a_removal broker/link/metadata_stream.c \
 	's/im->n_breaks\+\+;//'
 by scene/restarted_brokers_keep_a_replica_that_old_metadata_lacks

@@ -118,8 +118,6 @@ static void run(struct world *w, const char *client, const char *server, bool is
 	set(&w->server, server, is_required);
 	EXPECT_OK(loops_new(&o, &w->loops));
 	w->env = loops_env(w->loops, 0);
-	/* Read just now: these have no file. */
-	w->client.secret.read_us = w->server.secret.read_us = env_mono_us(w->env);
 	EXPECT_OK(w->env->peers->listen(w->env, &w->addr, accept_one, w, &l, &w->addr.port));
 	timer_init(&w->watchdog, on_watchdog, w);
 	timer_after_ms(w->env, &w->watchdog, 10000);

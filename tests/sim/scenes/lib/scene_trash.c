@@ -17,6 +17,7 @@ struct exchange {
 	int broker;
 	const Weir__Request *request;
 	const Weir__Response *response; /* NULL: none, or an error */
+	enum err err;
 };
 
 static void take_response(void *arg, enum err e, const void *reply)
@@ -26,6 +27,7 @@ static void take_response(void *arg, enum err e, const void *reply)
 	ProtobufCAllocator mem = arena_pb(x->mem);
 
 	x->stage->is_done = true;
+	x->err = e;
 	if (!e && !r->error_code)
 		x->response =
 			weir__response__unpack(&mem, r->payload.n, (const uint8_t *)r->payload.at);
@@ -51,7 +53,7 @@ static bool is_answered(const struct stage *s, const char *unused)
 static const Weir__Response *ask(struct stage *s, struct arena *mem, int broker,
 				 const Weir__Request *request)
 {
-	struct exchange x = { s, mem, broker, request, NULL };
+	struct exchange x = { s, mem, broker, request, NULL, ERR_OK };
 
 	/* The first one may meet a connection to a process that has lost its power. */
 	for (int attempt = 0; attempt < 2 && !x.response; attempt++) {
@@ -77,6 +79,24 @@ void delete_topic(struct stage *s)
 {
 	begin_delete(s, leader(s));
 	then_done(s);
+}
+
+bool can_list_trash(struct stage *s, int broker)
+{
+	Weir__TrashRequest m = WEIR__TRASH_REQUEST__INIT;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	struct arena mem;
+	struct exchange x = { s, &mem, broker, &request, NULL, ERR_OK };
+
+	request.body_case = WEIR__REQUEST__BODY_TRASH;
+	request.trash = &m;
+	arena_init(&mem, SIZE_MAX);
+	s->is_done = false;
+	actor_do(&s->prompt.machine->actor[0], send_request, &x, NULL);
+	stage_wait(s, is_answered, "", "the response about the trash");
+	expect(s, !x.err, "a response about the trash");
+	arena_fini(&mem);
+	return x.response != NULL;
 }
 
 void purge_trash(struct stage *s, int broker)

@@ -3,8 +3,9 @@
 #include "tests/sim/scenes/lib/scene.h"
 
 void delete_topic(struct stage *);
+bool can_list_trash(struct stage *, int broker); /* false: the broker responds with an error */
 void purge_trash(struct stage *, int broker);
 /* From the brokers that run, by the plan of trash_plan.h. */
 void undelete_topic(struct stage *);
 
-extern const struct scene trash_scenes[];
+extern const struct scene trash_scenes[], housekeeping_scenes[];
