@@ -16,6 +16,7 @@
 #include "kafka/apis.h"
 
 #define ASLEEP_US 500000 /* a timer that is later than this: we stood still, not the other side */
+#define DOUBLINGS_MAX 3
 
 enum state { IDLE, DIALLING, UP, RESTING };
 struct due {
@@ -35,6 +36,8 @@ struct peer_client {
 	struct timer rest;
 	struct timer patience; /* set while something is due, and looked at when it fires */
 	int64_t rest_ms;
+	int n_doublings; /* of conf.patience_ms */
+	int64_t down_us; /* since when it has not been up */
 	int32_t last_id;
 	struct list waiting; /* for a connection */
 	struct list ending;  /* their connection has ended, and they are being told */
@@ -74,6 +77,7 @@ struct peer_client *peer_client_new(struct env *env, const struct peer_conf *con
 	r->env = env;
 	r->conf = *conf;
 	r->arg = arg;
+	r->down_us = env_mono_us(env);
 	r->rest_ms = PEER_REST_MIN_MS;
 	list_init(&r->waiting);
 	list_init(&r->ending);
@@ -113,6 +117,20 @@ bool peer_is_up(const struct peer_client *r)
 int64_t peer_get_heard_us(const struct peer_client *r)
 {
 	return r->conn ? r->env->peers->heard_us(r->conn) : 0;
+}
+
+int64_t peer_get_silence_ms(const struct peer_client *r)
+{
+	int64_t now_us = env_mono_us(r->env);
+
+	if (r->state != UP)
+		return (now_us - r->down_us) / 1000;
+	return r->n_due > 0 ? (now_us - i64_max(r->due[0].at_us, peer_get_heard_us(r))) / 1000 : 0;
+}
+
+static int64_t get_timeout_ms(const struct peer_client *r)
+{
+	return r->conf.patience_ms << r->n_doublings;
 }
 
 const char *peer_get_tls_refusal(const struct peer_client *r)
@@ -200,7 +218,7 @@ static void send_call(struct peer_client *r, struct peer_call *c)
 	c->is_due = true;
 	c->frame = NULL;
 	if (!r->patience.set)
-		timer_after_ms(r->env, &r->patience, r->conf.patience_ms);
+		timer_after_ms(r->env, &r->patience, get_timeout_ms(r));
 	send_frame(r, frame);
 }
 
@@ -275,7 +293,7 @@ static void on_up(void *arg, struct conn *conn)
 	conf.login = (struct setup_login){ as->mechanism, as->user, as->password, false };
 	setup_begin(&r->setup, conf, &r->session, &r->env->prng, SETUP_SASL);
 	send_frame(r, setup_encode_request(&r->setup, r->env->bufs));
-	timer_after_ms(r->env, &r->patience, r->conf.patience_ms);
+	timer_after_ms(r->env, &r->patience, get_timeout_ms(r));
 }
 
 static void end_setup(struct peer_client *r)
@@ -300,7 +318,7 @@ static void continue_setup(struct peer_client *r, const struct buf *frame)
 		peer_restart(r, ERR_DENIED);
 	} else if (r->setup.request) {
 		send_frame(r, setup_encode_request(&r->setup, r->env->bufs));
-		timer_after_ms(r->env, &r->patience, r->conf.patience_ms);
+		timer_after_ms(r->env, &r->patience, get_timeout_ms(r));
 	} else {
 		end_setup(r);
 		begin(r);
@@ -359,6 +377,10 @@ static enum err take_answer(struct peer_client *r, const struct buf *frame, stru
 	if (response_header_decode(answer, d->key, d->version, &correlation_id) ||
 	    correlation_id != d->correlation_id)
 		return ERR_CORRUPT;
+	if (r->n_doublings > 0 && env_mono_us(r->env) - d->at_us < r->conf.patience_ms * 1000) {
+		r->n_doublings = 0;
+		timer_after_ms(r->env, &r->patience, get_timeout_ms(r));
+	}
 	*c = d->call;
 	memmove(r->due, r->due + 1, sizeof(*d) * (size_t)--r->n_due);
 	if (*c)
@@ -393,14 +415,22 @@ static void on_rest(void *arg)
 	release(r);
 }
 
+static void time_out_connection(struct peer_client *r)
+{
+	r->n_doublings = i32_min(r->n_doublings + 1, DOUBLINGS_MAX);
+	peer_restart(r, ERR_TIMEOUT);
+}
+
 static void on_patience(void *arg)
 {
 	struct peer_client *r = arg;
 	int64_t now_us = env_mono_us(r->env), since_us = now_us;
-	int64_t patience_us = r->conf.patience_ms * 1000;
+	int64_t patience_us = get_timeout_ms(r) * 1000;
 
-	if (r->setup.request)
-		peer_restart(r, ERR_TIMEOUT);
+	if (r->setup.request) {
+		time_out_connection(r);
+		return;
+	}
 	if (r->state != UP || r->n_due == 0)
 		return;
 	if (now_us - r->patience.at_us < ASLEEP_US)
@@ -412,7 +442,7 @@ static void on_patience(void *arg)
 	if (r->rest_ms == PEER_REST_MIN_MS)
 		log_warn(r->conf.area, "the broker does not answer, connecting again",
 			 F_I64("broker", r->conf.broker), F_I64("ms", (now_us - since_us) / 1000));
-	peer_restart(r, ERR_TIMEOUT);
+	time_out_connection(r);
 }
 
 /* ---- ends ------------------------------------------------------------------------------------ */
@@ -422,6 +452,8 @@ static void rest(struct peer_client *r, enum err why)
 	log_debug(r->conf.area, "resting", F_I64("broker", r->conf.broker),
 		  F_Z("why", err_text(why)), F_I64("ms", r->rest_ms));
 	end_setup(r);
+	if (r->state == UP)
+		r->down_us = env_mono_us(r->env);
 	r->state = RESTING;
 	r->conn = NULL;
 	timer_after_ms(r->env, &r->rest, r->rest_ms);

@@ -6,7 +6,8 @@
  * after a pause that doubles from PEER_REST_MIN_MS to PEER_REST_MAX_MS, until something is
  * answered.  A connection on which nothing at all is heard for `patience_ms`, while an answer is
  * due, is given up: it may have lost its way, and a new one finds it.  Bytes count, not answers: a
- * large one takes its time on a narrow way.
+ * large one takes its time on a narrow way.  That limit doubles after each such timeout, up to
+ * eight times, until a response comes within `patience_ms` again.
  *
  * Callbacks run on the env's thread, never from inside peer_send, and may do anything,
  * peer_client_free included. */
@@ -66,6 +67,8 @@ bool peer_is_up(const struct peer_client *);
 void peer_send(struct peer_client *, struct peer_call *, int key, int version, const void *in);
 void peer_cancel(struct peer_call *); /* no done follows; fine if it is not in flight */
 int64_t peer_get_heard_us(const struct peer_client *); /* when bytes last arrived; 0: never */
+/* How long it has waited for a connection, or for any byte of a response that is due. */
+int64_t peer_get_silence_ms(const struct peer_client *);
 /* During `down`: why TLS failed; else NULL. */
 const char *peer_get_tls_refusal(const struct peer_client *);
 /* The other side talks nonsense, or cannot go on with this connection: as if it had ended. */

@@ -11,6 +11,7 @@
 #define ANSWER_MS 1500  /* a controller that stands still takes connections, too */
 #define PROVE_MS 5000   /* so long somebody may be here without a word */
 #define FRAME_MAX 65536 /* of those who have not proved themselves */
+#define ALLOWANCE_MAX_MS 12000
 #define WHY_BYTES 400
 
 struct held_call {
@@ -23,6 +24,8 @@ struct prove {
 	bool has_dialled, is_speaking; /* our own messages are not held */
 	struct list held;
 	struct timer patience;
+	int64_t began_ms;
+	int64_t allowance_ms; /* for a slow network; -1 before the first message */
 };
 
 static void on_patience(void *arg);
@@ -43,6 +46,8 @@ void rpc_prove(struct rpc *r, const struct rpc_self *self)
 		return;
 	p = r->prove = mem_alloc(sizeof(*p));
 	p->rpc = r;
+	p->began_ms = env_mono_ms(r->env);
+	p->allowance_ms = -1;
 	p->has_dialled = r->receives == &weir__response__descriptor;
 	list_init(&p->held);
 	timer_init(&p->patience, on_patience, p);
@@ -76,6 +81,18 @@ void prove_free(struct rpc *r)
 	mem_free(p);
 }
 
+/* Twice the time that the connection needed up to the first message of the proof. */
+static void measure_allowance(struct prove *p)
+{
+	struct env *env = p->rpc->env;
+
+	if (p->allowance_ms >= 0)
+		return;
+	p->allowance_ms = i64_min(2 * (env_mono_ms(env) - p->began_ms), ALLOWANCE_MAX_MS);
+	if (p->patience.set)
+		timer_after_ms(env, &p->patience, PROVE_MS + p->allowance_ms);
+}
+
 static void tell(const struct rpc *r, const char *what, const char *why)
 {
 	char peer[80] = "";
@@ -104,7 +121,8 @@ static void ask(struct rpc *r, Weir__Proof *out)
 	request.body_case = WEIR__REQUEST__BODY_PROVE;
 	request.prove = out;
 	r->prove->is_speaking = true;
-	rpc_call(r, &request.base, ANSWER_MS, heard, r);
+	measure_allowance(r->prove);
+	rpc_call(r, &request.base, ANSWER_MS + r->prove->allowance_ms, heard, r);
 	r->prove->is_speaking = false;
 }
 
@@ -240,6 +258,7 @@ static void answer(struct rpc *r, uint64_t id, const Weir__Request *q)
 	enum proof_turn turn;
 
 	text_init(&why, text, sizeof(text));
+	measure_allowance(p);
 	turn = proof_answer(&p->proof, q->prove, &out, &why);
 	if (turn == PROOF_FAILED) {
 		tell(r, "connection rejected: the peer does not know the cluster's secret", why.at);

@@ -11,6 +11,7 @@
 #include "common/wire/kerr.h"
 
 #define ASK_TIMEOUT_MS 5000
+#define DOUBLINGS_MAX 3
 #define ASK_ARENA_MAX ((size_t)64 << 10)
 #define PREFETCH_PERCENT 10 /* ask for the next block when so much is left */
 
@@ -23,6 +24,7 @@ struct producer_ids {
 	struct block now, ahead;
 	struct list waiting;
 	bool is_asking;
+	int n_timeouts; /* in a row; a block that comes too late is lost */
 	struct ctl_call call;
 	Weir__Request request;
 	Weir__AllocateProducerIds body;
@@ -88,7 +90,7 @@ static void ask(struct producer_ids *p)
 	p->body.broker = self_id;
 	p->body.broker_epoch = self ? self->epoch : -1;
 	p->call = (struct ctl_call){ .request = &p->request,
-				     .timeout_ms = ASK_TIMEOUT_MS,
+				     .timeout_ms = ASK_TIMEOUT_MS << p->n_timeouts,
 				     .arena = &p->arena,
 				     .done = answered,
 				     .arg = p };
@@ -106,6 +108,8 @@ static void answered(struct ctl_call *c)
 	int64_t id;
 
 	p->is_asking = false;
+	p->n_timeouts =
+		c->code == KERR_REQUEST_TIMED_OUT ? i32_min(p->n_timeouts + 1, DOUBLINGS_MAX) : 0;
 	arena_reset(&p->arena);
 	while ((w = LIST_FIRST(&p->waiting, struct producer_id_wait, node))) {
 		bool taken = take(p, &id);

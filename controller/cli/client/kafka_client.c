@@ -10,11 +10,26 @@
 #include <sys/random.h>
 #include <unistd.h>
 
+#define SLOW_DIAL_MS 20 /* the callers' deadlines have room for a faster one */
+#define ROUND_TRIPS 8   /* TLS, SASL, ApiVersions and the request */
+#define ALLOWANCE_MAX_MS 12000
+
 struct kafka_response {
 	struct kafka_response *next;
 	size_t n;
 	char bytes[];
 };
+
+int64_t kafka_extend_deadline(const struct kafka *k, int64_t deadline_ms)
+{
+	return i64_min(deadline_ms, INT64_MAX - k->allowance_ms) + k->allowance_ms;
+}
+
+static enum err receive_frame(struct kafka *k, struct arena *mem, int64_t deadline_ms,
+			      struct str *frame)
+{
+	return sock_recv_frame(k->fd, k->tls, mem, kafka_extend_deadline(k, deadline_ms), frame);
+}
 
 /* --explain: what goes over the wire, one line each. */
 static void explain(struct kafka *k, int key, int version, const char *arrow, size_t bytes)
@@ -32,7 +47,7 @@ static enum err send_frame(struct kafka *k, int key, int version, struct buf *fr
 	if (!frame)
 		return ERR_LIMIT;
 	explain(k, key, version, "->", frame->len);
-	e = sock_send(k->fd, k->tls, frame->at, frame->len, deadline_ms);
+	e = sock_send(k->fd, k->tls, frame->at, frame->len, kafka_extend_deadline(k, deadline_ms));
 	buf_put(frame);
 	return e;
 }
@@ -47,7 +62,7 @@ static enum err read_ahead(struct kafka *k, struct arena *mem, int64_t deadline_
 	for (int32_t id = k->answered_id; id < k->correlation_id; id++, at = &(*at)->next) {
 		if (*at)
 			continue;
-		if ((e = sock_recv_frame(k->fd, k->tls, mem, deadline_ms, &frame)))
+		if ((e = receive_frame(k, mem, deadline_ms, &frame)))
 			return e;
 		*at = mem_alloc(sizeof(**at) + frame.n);
 		(*at)->n = frame.n;
@@ -72,7 +87,7 @@ static enum err exchange_setup_request(struct kafka *k, struct setup *s, int64_t
 	enum err e = send_frame(k, s->key, s->version, setup_encode_request(s, k->cli->bufs),
 				deadline_ms);
 
-	if (e || (e = sock_recv_frame(k->fd, k->tls, &s->mem, deadline_ms, &frame)))
+	if (e || (e = receive_frame(k, &s->mem, deadline_ms, &frame)))
 		return e;
 	explain(k, s->key, s->version, "<-", frame.n);
 	text_init(&why, sentence, sizeof(sentence));
@@ -126,10 +141,15 @@ enum err kafka_choose_version(struct kafka *k, int key, struct version_range wan
 
 enum err kafka_dial(struct kafka *k, struct cli *cli, struct addr to, int64_t deadline_ms)
 {
+	int64_t dial_ms;
 	enum err e;
 
 	*k = (struct kafka){ .cli = cli, .fd = -1, .to = to, .opened_ms = cli_now_ms() };
 	e = sock_dial(to, deadline_ms, &k->fd);
+	dial_ms = cli_now_ms() - k->opened_ms;
+	if (!e && dial_ms >= SLOW_DIAL_MS)
+		k->allowance_ms = i64_min(dial_ms + ROUND_TRIPS * sock_get_round_trip_ms(k->fd),
+					  ALLOWANCE_MAX_MS);
 	if (!e && cli->tls)
 		k->tls = tls_fd_new(cli->tls, k->fd, to.host);
 	return e;
@@ -184,7 +204,7 @@ enum err kafka_receive(struct kafka *k, const struct kafka_call *c, int64_t dead
 	if (k->unread) {
 		frame = arena_str(&k->cli->mem, (struct str){ k->unread->bytes, k->unread->n });
 		drop_oldest_unread(k);
-	} else if ((e = sock_recv_frame(k->fd, k->tls, &k->cli->mem, deadline_ms, &frame))) {
+	} else if ((e = receive_frame(k, &k->cli->mem, deadline_ms, &frame))) {
 		return e;
 	}
 	explain(k, c->key, c->version, "<-", frame.n);

@@ -18,6 +18,7 @@ struct kafka {
 	struct tls *tls; /* NULL: in the clear */
 	struct addr to;
 	int64_t opened_ms;
+	int64_t allowance_ms; /* for a slow name server or network; 0 on fast ones */
 	int32_t correlation_id, answered_id; /* of the last one sent, and received */
 	const char *refusal; /* why it did not let us in, in cli->mem */
 	struct setup_session session;
@@ -41,6 +42,8 @@ must_check enum err kafka_choose_version(struct kafka *, int key, struct version
 must_check enum err kafka_send(struct kafka *, const struct kafka_call *, int64_t deadline_ms);
 must_check enum err kafka_receive(struct kafka *, const struct kafka_call *, int64_t deadline_ms);
 must_check enum err kafka_exchange(struct kafka *, const struct kafka_call *, int64_t deadline_ms);
+/* Adds the connection's allowance.  The functions above do so themselves. */
+int64_t kafka_extend_deadline(const struct kafka *, int64_t deadline_ms);
 void kafka_close(struct kafka *);
 /* A sentence about who was dialled, if TLS or the login has failed; else NULL. */
 const char *kafka_refusal(const struct kafka *);

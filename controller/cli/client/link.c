@@ -721,6 +721,7 @@ static enum err ask_controller(struct cli *cli, struct cli_link *link, struct st
 
 	store_be32(head, (uint32_t)(RPC_HEAD_BYTES + packed.n));
 	rpc_head_put(head + 4, RPC_CALL, id);
+	deadline_ms = kafka_extend_deadline(&link->conn, deadline_ms);
 	if ((e = sock_send(link->conn.fd, link->conn.tls, head, sizeof(head), deadline_ms)) ||
 	    (e = sock_send(link->conn.fd, link->conn.tls, packed.at, packed.n, deadline_ms)))
 		return e;

@@ -144,18 +144,27 @@ enum err sock_dial(struct addr to, int64_t deadline_ms, int *fd)
 {
 	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *all = NULL;
 	struct tries t = { .last = ERR_NOT_FOUND };
+	int64_t left_ms = deadline_ms - cli_now_ms();
 	char port[16];
 	int one = 1;
 
 	snprintf(port, sizeof(port), "%d", to.port);
 	if (getaddrinfo(to.host, port, &hints, &all) != 0)
 		return ERR_NOT_FOUND;
-	*fd = race(&t, all, deadline_ms);
+	*fd = race(&t, all, cli_now_ms() + i64_min(left_ms, INT32_MAX));
 	freeaddrinfo(all);
 	if (*fd < 0)
 		return t.last;
 	setsockopt(*fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
 	return ERR_OK;
+}
+
+int64_t sock_get_round_trip_ms(int fd)
+{
+	struct tcp_info info = { 0 };
+	socklen_t n = sizeof(info);
+
+	return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &n) == 0 ? info.tcpi_rtt / 1000 : 0;
 }
 
 bool sock_is_free(int32_t loopback_port)

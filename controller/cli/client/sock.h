@@ -13,8 +13,10 @@ struct addr {
 
 /* An address or listener of address.h, with `port` as the default.  The host is in cli->mem. */
 must_check bool addr_parse(struct cli *, struct str, int32_t port, struct addr *);
-/* ERR_NOT_FOUND: no such host; ERR_REFUSED: nobody listens; ERR_TIMEOUT. */
+/* ERR_NOT_FOUND: no such host; ERR_REFUSED: nobody listens; ERR_TIMEOUT.  The time of the name
+ * lookup does not count. */
 must_check enum err sock_dial(struct addr, int64_t deadline_ms, int *fd);
+int64_t sock_get_round_trip_ms(int fd); /* as the kernel has measured it; 0: unknown */
 /* Could somebody listen there now? */
 must_check bool sock_is_free(int32_t loopback_port);
 /* tls: NULL in the clear; after an error ask tls_fd_why. */

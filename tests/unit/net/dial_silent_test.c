@@ -2,7 +2,7 @@
  * connections and by the command's.  The names are this file's own: getaddrinfo is replaced. */
 #include "common/base/text.h"
 #include "common/net/loop.h"
-#include "controller/cli/client/sock.h"
+#include "controller/cli/client/kafka_client.h"
 #include "tests/lib/test.h"
 #include <arpa/inet.h>
 #include <netdb.h>
@@ -13,6 +13,8 @@
 
 #define FILLERS 8
 
+static int64_t lookup_ms;
+
 /* "a,b" stands for the addresses a and b, in this order. */
 int getaddrinfo(const char *name, const char *port, const struct addrinfo *hints,
 		struct addrinfo **out)
@@ -20,6 +22,8 @@ int getaddrinfo(const char *name, const char *port, const struct addrinfo *hints
 	struct addrinfo **last = out;
 	struct str all = str_of(name), one;
 
+	if (lookup_ms > 0)
+		cli_sleep_ms(lookup_ms);
 	*out = NULL;
 	while (str_cut(&all, ',', &one)) {
 		struct addrinfo *i = mem_alloc(sizeof(*i));
@@ -201,5 +205,21 @@ TEST(the_command_finds_it_too)
 	EXPECT_EQ(sock_dial((struct addr){ "127.0.0.3,127.0.0.4", p.port }, cli_now_ms() + 20000,
 			    &fd),
 		  ERR_REFUSED);
+	pair_close(&p);
+}
+
+TEST(a_slow_lookup_does_not_use_up_the_commands_deadline)
+{
+	struct cli cli = { 0 };
+	struct kafka k;
+	struct pair p;
+
+	pair_open(&p);
+	lookup_ms = 2000;
+	EXPECT_OK(kafka_dial(&k, &cli, (struct addr){ "127.0.0.2", p.port },
+			     cli_now_ms() + lookup_ms));
+	EXPECT(kafka_extend_deadline(&k, 0) >= lookup_ms);
+	lookup_ms = 0;
+	kafka_close(&k);
 	pair_close(&p);
 }

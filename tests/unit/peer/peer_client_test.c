@@ -165,6 +165,33 @@ TEST(a_silent_broker_is_given_up_and_asked_on_another_connection)
 	end(&r);
 }
 
+TEST(the_limit_of_silence_doubles_until_a_response_is_quick)
+{
+	struct rig r;
+	struct conn *c;
+
+	begin(&r, true);
+	c = connected(&r);
+	ask(&r, 0);
+	fake_env_pass(&r.fake, PATIENCE_MS + 1);
+	EXPECT(c->is_closed);
+	fake_env_pass(&r.fake, PEER_REST_MIN_MS);
+	c = connected(&r);
+	for (int i = 0; i < 2; i++) {
+		ask(&r, 0);
+		fake_env_pass(&r.fake, 2 * PATIENCE_MS - 1);
+		EXPECT(!c->is_closed);
+		EXPECT_EQ(peer_get_silence_ms(r.remote), 2 * PATIENCE_MS - 1);
+		answer(&r, c, i, 0);
+	}
+	ask(&r, 0);
+	answer(&r, c, 2, 0);
+	ask(&r, 0);
+	fake_env_pass(&r.fake, PATIENCE_MS + 1);
+	EXPECT(c->is_closed);
+	end(&r);
+}
+
 TEST(a_call_with_a_time_of_its_own_ends_then_and_the_next_is_answered)
 {
 	struct rig r;
