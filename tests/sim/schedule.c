@@ -7,6 +7,7 @@
 #include "common/base/text.h"
 #include "tests/sim/faults/retention.h"
 #include "tests/sim/faults/share_faults.h"
+#include "tests/sim/faults/slow_links.h"
 #include "tests/sim/settings.h"
 
 #define DOWN_US_MAX 3000000
@@ -40,6 +41,8 @@ static const struct {
 	[FAULT_LOSE] = { "lose", draw_link },
 	[FAULT_SIP] = { "sip", draw_slow },
 	[FAULT_DEAF] = { "deaf", draw_long },
+	[FAULT_LOOKUP] = { "lookup", slow_links_draw_fault },
+	[FAULT_DISTANT] = { "distant", slow_links_draw_fault },
 	[FAULT_CLOCK] = { "clock", draw_clock },
 	[FAULT_FULL] = { "full", draw_full },
 	[FAULT_WRITE] = { "write", draw_failing },

@@ -50,6 +50,8 @@ enum fault_kind {
 	FAULT_SHARE_LEAVE, /* it closes its sessions and leaves its group */
 	FAULT_SHARE_RESET, /* all members of its group leave, and the group is reset: how, by n */
 	FAULT_UNPLUG, /* a broker runs without a log directory for for_us: see unplug.h */
+	FAULT_LOOKUP,  /* node's name lookups take n us */
+	FAULT_DISTANT, /* round trips between node and all others take n us longer */
 	FAULT_KINDS
 };
 

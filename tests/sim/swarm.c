@@ -9,6 +9,7 @@
 #include "tests/sim/workload/member.h"
 #include "tests/sim/faults/retention.h"
 #include "tests/sim/faults/share_faults.h"
+#include "tests/sim/faults/slow_links.h"
 #include "tests/sim/workload/table.h"
 #include "tests/sim/workload/voters.h"
 #include "tests/sim/workload/txn_client.h"
@@ -107,6 +108,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
 	draw_tables(s, seed);
 	retention_draw_swarm(s, seed);
 	full_disks_draw(s, seed);
+	slow_links_draw_swarm(s, seed);
 	share_faults_draw_swarm(s, seed);
 }
 

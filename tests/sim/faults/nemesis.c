@@ -16,6 +16,7 @@
 #include "tests/sim/faults/restore.h"
 #include "tests/sim/faults/rollback.h"
 #include "tests/sim/faults/share_faults.h"
+#include "tests/sim/faults/slow_links.h"
 #include "tests/sim/faults/strike.h"
 #include "tests/sim/workload/share_consumer.h"
 #include "tests/sim/workload/voters.h"
@@ -44,6 +45,8 @@ static strikes *const by_kind[FAULT_KINDS] = {
 	[FAULT_LOSE] = lose_it,
 	[FAULT_SIP] = sip_it,
 	[FAULT_DEAF] = deafen_it,
+	[FAULT_LOOKUP] = slow_links_strike,
+	[FAULT_DISTANT] = slow_links_strike,
 	[FAULT_CLOCK] = shift_it,
 	[FAULT_FULL] = fill_it,
 	[FAULT_WRITE] = break_it,
@@ -621,6 +624,7 @@ static void heal_node(struct sim_node *node)
 	bool is_hurt = !disk_is_sound(node->machine->disk);
 
 	repair(node->machine);
+	node->machine->lookup_us = node->machine->distance_us = 0;
 	node->machine->turn_us_max = USUAL_TURN_US;
 	node->machine->wall_skew_ms = node->machine->sip_us = node->machine->job_us_more = 0;
 	node->machine->deaf_until_us = node->machine->hung_until_us = 0;

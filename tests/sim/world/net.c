@@ -51,19 +51,21 @@ void net_degrade(struct world *w, struct slow_net how)
 
 int64_t net_get_lookup_us(const struct machine *m)
 {
-	return m->id < slow.n_machines ? slow.lookup_us : 0;
+	return m->lookup_us + (m->id < slow.n_machines ? slow.lookup_us : 0);
 }
 
 int64_t route_us(struct world *w, int from, int to)
 {
 	const struct route *r = &w->route[from][to];
+	int64_t latency_us =
+		r->latency_us + (w->machine[from]->distance_us + w->machine[to]->distance_us) / 2;
 
 	if (from == to)
 		return 1 + (int64_t)world_chance(w, STREAM_NET, 20);
 	if (i32_max(from, to) < slow.n_machines &&
 	    world_odds(w, STREAM_NET, slow.loss_percent, 100))
-		return r->latency_us + slow.round_trip_us + RETRANSMIT_US;
-	return i64_max(r->latency_us +
+		return latency_us + slow.round_trip_us + RETRANSMIT_US;
+	return i64_max(latency_us +
 			       (int64_t)world_chance(w, STREAM_NET, (uint64_t)r->jitter_us + 1),
 		       r->clog_until_us - w->now_us);
 }

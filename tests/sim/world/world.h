@@ -64,6 +64,7 @@ struct machine {
 	struct disk *disk;
 	struct list conns, listeners; /* in the order they came */
 	struct list held;             /* events that came due while it was paused */
+	int64_t lookup_us, distance_us; /* added to its name lookups; to its round trips */
 	int64_t n_jobs, n_mail;       /* submitted and not done; on its way */
 	int64_t wall_skew_ms;
 	int64_t turn_us_max; /* how long an actor may take to notice */
