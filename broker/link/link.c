@@ -70,6 +70,7 @@ struct ctllink *ctllink_new(struct shard *zero)
 	l->ctl = (struct ctl_line){
 		.ask = ctllink_ask, .alter = ctllink_alter, .applied = applied, .push = push_request
 	};
+	l->ctl.check_broker = ctllink_check_broker;
 	zero->broker->ctl = &l->ctl;
 	l->zero = zero;
 	l->env = zero->env;

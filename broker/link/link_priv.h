@@ -78,6 +78,7 @@ void ctllink_adopt(struct ctllink *, struct rpc *, const struct peer_addr *);
 struct peer_addr ctllink_read_hint(const Weir__Status *); /* port 0: it has none */
 /* peer_check.c */
 void ctllink_look(struct ctllink *, const Weir__LookAt *);
+void ctllink_check_broker(struct ctl_line *, const Weir__LookAt *);
 void ctllink_look_end(struct ctllink *);
 void ctllink_restart(struct ctllink *); /* closes the connection and dials again */
 /* Leaves a controller whose metadata, which ends at `offset`, does not continue ours. */

@@ -1,11 +1,13 @@
 /* peer_check.c - checks whether this broker can reach another broker that the controller has not
- * heard from.
+ * heard from, or that does not respond to fetches.
  *
  * Asked on a connection of its own, so that no lost one counts, and for what only its process can
  * answer: the kernel of one that is stopped takes connections and acknowledges bytes.
  *
  *   ctllink_look -> dial -> on_up -> ApiVersions -> on_frame: it answered
- *                                on_tick, five times: it did not      each told once, and over
+ *                                on_tick, five times: it did not
+ *
+ * A late response is still reported, so that a distant broker does not count as unreachable.
  *
  * Time in which we stood still ourselves is no time that it had.  On a slow network the count
  * starts below zero: by the link's allowance at first, and by the dial's time once connected. */
@@ -21,6 +23,7 @@
 #define LATE_US 100000   /* such a tick does not count */
 #define ASLEEP_US 300000 /* after such a one we begin anew */
 #define LOOKS_MAX 16
+#define OVERDUE_MS 4000 /* the wait for a late response */
 
 struct look {
 	struct list node;
@@ -31,6 +34,7 @@ struct look {
 	struct timer tick;
 	int64_t dialled_ms;
 	int n_ticks;
+	bool is_overdue; /* the failure has been reported */
 };
 
 static void begin(struct look *);
@@ -49,7 +53,7 @@ void ctllink_look(struct ctllink *l, const Weir__LookAt *m)
 	int n = 0;
 
 	LIST_FOR (other, &l->looks, struct look, node)
-		if (++n == LOOKS_MAX || other->broker == m->id)
+		if (!other->is_overdue && (++n == LOOKS_MAX || other->broker == m->id))
 			return;
 	k = mem_alloc(sizeof(*k));
 	k->link = l;
@@ -58,6 +62,14 @@ void ctllink_look(struct ctllink *l, const Weir__LookAt *m)
 	timer_init(&k->tick, on_tick, k);
 	list_push_back(&l->looks, &k->node);
 	begin(k);
+}
+
+void ctllink_check_broker(struct ctl_line *ctl, const Weir__LookAt *m)
+{
+	struct ctllink *l = CONTAINER_OF(ctl, struct ctllink, ctl);
+
+	if (l->state == CTL_REGISTERED && !l->is_stopped)
+		ctllink_look(l, m);
 }
 
 void ctllink_look_end(struct ctllink *l)
@@ -133,6 +145,10 @@ static void on_tick(void *arg)
 	struct env *env = k->link->env;
 	int64_t late_us = env_mono_us(env) - k->tick.at_us;
 
+	if (k->is_overdue) {
+		end(k);
+		return;
+	}
 	if (late_us >= ASLEEP_US) {
 		env->peers->close(k->conn);
 		begin(k);
@@ -144,7 +160,8 @@ static void on_tick(void *arg)
 		return;
 	}
 	tell(k, false);
-	end(k);
+	k->is_overdue = true;
+	timer_after_ms(env, &k->tick, OVERDUE_MS);
 }
 
 static void tell(struct look *k, bool has_answered)

@@ -18,6 +18,7 @@
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/tasks/pass.h"
+#include "broker/shard/replication/contact.h"
 #include "broker/shard/serve/read.h"
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/tasks/scrubbing.h"
@@ -79,6 +80,7 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 void shard_start(struct shard *s)
 {
 	timer_after_ms(s->env, &s->lag_timer, s->broker->conf->lag_max_ms / 2 + 1);
+	contact_start_watch(s);
 	maintenance_start(s);
 }
 
@@ -89,6 +91,7 @@ void shard_stop(struct shard *s)
 	timer_clear(s->env, &s->hw_timer);
 	timer_clear(s->env, &s->throttle_timer);
 	timer_clear(s->env, &s->lag_timer);
+	timer_clear(s->env, &s->contact_timer);
 	timer_clear(s->env, &s->care_timer);
 	MAP_FOR (slot, &s->partitions) {
 		move_stop(slot->value);

@@ -18,6 +18,8 @@ struct ctl_line {
 	void (*alter)(struct ctl_line *, struct isr_item *); /* ends with isr_answer */
 	void (*applied)(struct ctl_line *); /* some shard's `applied` moved */
 	void (*push)(struct ctl_line *, const Weir__Request *); /* dropped without a connection */
+	/* Tries to reach a broker, and reports the result to the controller.  May be NULL. */
+	void (*check_broker)(struct ctl_line *, const Weir__LookAt *);
 	/* Set by the broker, called by the link; NULL: envelopes are not handled. */
 	void (*on_envelope)(struct shard *, const Weir__Envelope *);
 };

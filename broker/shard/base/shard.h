@@ -74,6 +74,8 @@ struct shard {
 	struct map partitions; /* partition_key -> struct partition */
 	struct map follows;    /* follow_key -> struct follow */
 	struct lost_peers lost;      /* leaders that were there a moment ago */
+	struct timer contact_timer;  /* replication/contact.h */
+	int64_t absent_ms;           /* when a pause or an isolation last ended; 0: never */
 	struct counts counts;
 	struct refused refused; /* batches; batch_order.h asks */
 	struct open_files files; /* of the partitions' logs */

@@ -27,12 +27,12 @@
 #include "broker/shard/serve/read.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/space.h"
+#include "broker/shard/replication/contact.h"
 #include "broker/shard/replication/succession.h"
 #include "broker/shard/serve/retry_check.h"
 #include "common/base/mark.h"
 #include "common/wire/codec.h"
 
-#define FETCH_LATE_MS 500 /* with the long poll, less than it takes to replace a silent leader */
 #define PRODUCE_KNOWS_ABORTABLE 11 /* version of Produce */
 #define PRODUCE_ADDS_PARTITIONS 12
 
@@ -187,22 +187,6 @@ static enum kerr admit(struct append_op *op, struct partition *p)
 	return KERR_KAFKA_STORAGE_ERROR;
 }
 
-/* A successor comes from the ISR and stops fetching, so recent fetches confirm the leadership. */
-static bool may_be_deposed(const struct partition *p, int64_t now_ms)
-{
-	const struct replica *r = &p->replica;
-	int64_t due_ms = now_ms - p->shard->broker->conf->fetch_wait_ms - FETCH_LATE_MS;
-
-	for (int32_t i = 0; i < r->n_peers; i++) {
-		const struct replica_peer *peer = &replica_peers(r)[i];
-
-		if (peer->id != r->self && (replica_maximal_isr(r) >> i & 1) &&
-		    peer->caught_up_ms + peer->unseen_ms < due_ms)
-			return true;
-	}
-	return false;
-}
-
 /* An error only where nothing new is taken.  What was written before waits there: were it refused,
  * a client would believe that it is not here, and one that then begins a new producer epoch would
  * write it twice. */
@@ -228,7 +212,7 @@ static enum kerr ask_order(const struct append_call *c, struct append_op *op, st
 	/* These errors end a producer, and a successor may have the missing batch or marker. */
 	if ((out->error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER ||
 	     out->error == KERR_INVALID_TXN_STATE) &&
-	    may_be_deposed(p, now_ms)) {
+	    contact_may_be_deposed(p, now_ms)) {
 		out->error = KERR_LEADER_NOT_AVAILABLE;
 		out->why = "this leader may have been replaced; nothing was written";
 	}

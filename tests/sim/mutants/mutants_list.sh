@@ -341,6 +341,8 @@ mutant a_connection_is_a_sign_of_life broker/link/peer_check.c \
 	's/(\tenv->peers->send\(conn, &out, 1\);\n)/$1\ttell(k, true);\n/'
 by scene/a_stopped_leader_is_replaced_soon
 mutant nobody_looks_who_is_there broker/link/peer_check.c 's/if \(k->n_ticks < TICKS\)/if (true)/'
+by scene/queued_fetches_confirm_no_leadership
+mutant queued_fetches_count broker/shard/replication/contact.c 's/\(absent_ms > 0 /(absent_ms < 0 /'
 by scene/an_isolated_leader_disconnects_its_clients
 mutant isolation_keeps_waiting_requests broker/shard/replication/isolation.c 's/if \(!m->to->is_stopping\)/if (false)/'
 by scene/an_isolated_leader_disconnects_its_clients

@@ -177,6 +177,32 @@ static void a_deposed_leader_gives_no_fatal_error(struct stage *s)
 	expect_everywhere(s, "M1 M2 M3");
 }
 
+/* The followers' last fetches wait in X's sockets during its pause. */
+static void queued_fetches_confirm_no_leadership(struct stage *s)
+{
+	int next;
+
+	open_stage(s, &(struct staging){ .session_ms = 9000 });
+	acked_as(s, "M1", 0);
+	pass_ms(s, 2000);
+	hold(s, QUESTIONS, Y, X);
+	hold(s, QUESTIONS, Z, X);
+	pass_ms(s, 600);
+	pause_node(s, X);
+	let_go(s);
+	hold(s, METADATA, C, X);
+	next = wait_new_leader(s, X);
+	acked_as_by(s, "M2", 1, next);
+	resume_node(s, X);
+	for (int i = 0; i < 8; i++) {
+		refused_as_by(s, "M3", 2, KERR_LEADER_NOT_AVAILABLE, X);
+		pass_ms(s, 100);
+	}
+	acked_as_by(s, "M3", 2, next);
+	let_go(s);
+	expect_everywhere(s, "M1 M2 M3");
+}
+
 const struct scene producer_scenes[] = {
 	{ "a_deposed_leader_gives_no_fatal_error", a_deposed_leader_gives_no_fatal_error },
 	{ "a_new_replica_knows_who_wrote_what_is_deleted",
@@ -192,5 +218,6 @@ const struct scene producer_scenes[] = {
 	{ "a_leader_of_before_that_follows_has_nothing",
 	  a_leader_of_before_that_follows_has_nothing },
 	{ "the_only_replica_waits_for_nobody", the_only_replica_waits_for_nobody },
+	{ "queued_fetches_confirm_no_leadership", queued_fetches_confirm_no_leadership },
 	{ NULL, NULL },
 };
