@@ -9,6 +9,7 @@
 #include "controller/core/ctl.h"
 
 #include "common/meta/producer_id_range.h"
+#include "controller/core/ctl_bypass.h"
 #include "controller/core/ctl_dirs.h"
 #include "controller/core/ctl_mirror.h"
 #include "controller/core/decide.h"
@@ -52,6 +53,7 @@ static void (*const families[])(struct ctl_result *, const struct ctl_cmd *) = {
 	[CTL_BALANCE] = decide_balance,
 	[CTL_REBALANCE] = decide_rebalance,
 	[CTL_ELECT_LEADERLESS] = decide_elect_leaderless,
+	[CTL_BYPASS] = decide_bypass,
 	[CTL_SET_VOTERS] = decide_set_voters,
 };
 

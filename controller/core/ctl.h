@@ -71,6 +71,7 @@ enum ctl_kind {
 	CTL_BALANCE,             /* the balancer begins and cancels moves */
 	CTL_REBALANCE,           /* timer: give leadership back to preferred replicas */
 	CTL_ELECT_LEADERLESS,    /* timer: unclean elections where the topic allows them */
+	CTL_BYPASS,              /* no other broker reaches this one: ctl_bypass.h */
 	CTL_SET_VOTERS,          /* decided by raft, written down here */
 };
 
@@ -91,6 +92,8 @@ struct ctl_cmd {
 	 * an ISR, nobody else is elected in its place, even where the topic would allow it. */
 	const int32_t *awaited;
 	int32_t n_awaited;
+	const int32_t *unreachable; /* brokers that no other broker reaches */
+	int32_t n_unreachable;
 	/* Why the voters cannot be trusted to keep a first mirror; NULL: they can. */
 	const char *old_voter;
 	union {
@@ -131,6 +134,7 @@ struct ctl_cmd {
 		const Weir__SyncMirror *sync_mirror;
 		const Weir__AlterBalancer *alter_balancer;
 		struct balance_orders *orders;
+		const struct bypass *bypass;
 		Weir__VotersRecord *voters;
 	};
 };

@@ -3,6 +3,7 @@
  *
  * All of them fill in a struct election and call elect(); what differs is the kind and who is
  * told. */
+#include "controller/core/ctl_bypass.h"
 #include "controller/core/decide.h"
 #include "common/meta/replica_dirs.h"
 
@@ -120,6 +121,8 @@ void decide_rebalance(struct ctl_result *r, const struct ctl_cmd *cmd)
 			struct elected x;
 
 			if (at->leader < 0 || at->leader == at->replicas.v[0])
+				continue;
+			if (ctl_is_unreachable(cmd, at->replicas.v[0]))
 				continue;
 			if (r->n_records == CTL_PREFERRED_PER_PASS)
 				return;

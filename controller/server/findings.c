@@ -8,6 +8,8 @@
 #include "common/meta/health/settings.h"
 #include "controller/server/balancer/balancer.h"
 #include "controller/server/link.h"
+#include "controller/server/quorum/quorum_disk.h"
+#include "controller/server/unreachable.h"
 
 #define REFUSAL_MS 15000 /* a refused node retries within 10 s */
 
@@ -34,6 +36,7 @@ void controller_check_self(void *node, struct arena *mem, Weir__NodeFindings *al
 	const struct node *n = node;
 
 	check_certificates(n, mem, all);
+	quorum_check_disk(n->quorum, mem, all);
 	/* The leader reports a foreign controller for all; the others would only repeat it. */
 	if (quorum_leads(n->quorum) || quorum_leader(n->quorum) < 0)
 		quorum_check_clusters(n->quorum, mem, all);
@@ -100,6 +103,7 @@ Weir__NodeFindings *controller_collect_findings(struct node *n, struct arena *me
 	controller_check_self(n, mem, all);
 	quorum_merge_findings(n->quorum, mem, all);
 	check_refusals(n, mem, all);
+	unreachable_add_findings(n, mem, all);
 	check_settings(n, mem, all);
 	balancer_add_findings(n, mem, all);
 	return all;

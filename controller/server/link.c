@@ -176,18 +176,22 @@ static void on_gone(void *arg)
 void links_await(struct node *n, struct arena *a, const struct ctl_cmd *cmd, struct ctl_cmd *out)
 {
 	int32_t *v = arena_must(a, n->links.n * sizeof(*v) + 1);
+	int32_t *unreachable = arena_must(a, n->links.n * sizeof(*v) + 1);
 	int64_t session_us = n->options->session_timeout_ms * 1000, now_us = env_mono_us(n->env);
 
 	*out = *cmd;
 	if (cmd->kind == CTL_ALTER_CONFIGS) /* allowing it is asking for it */
 		return;
 	out->awaited = v;
+	out->unreachable = unreachable;
 	MAP_FOR (slot, &n->links) {
 		const struct link *l = slot->value;
 		bool is_recent = now_us - l->contact_us < session_us;
 
 		if (l->session != NULL || is_recent)
 			v[out->n_awaited++] = l->id;
+		if (l->reach.is_unreachable)
+			unreachable[out->n_unreachable++] = l->id;
 	}
 }
 

@@ -12,6 +12,7 @@
  * A controller that was itself asleep does not blame the brokers: when a session timer comes very
  * late, everybody starts with a fresh session. */
 #pragma once
+#include "controller/core/reach.h"
 #include "controller/core/suspect.h"
 #include "controller/server/condition.h"
 #include "controller/server/node.h"
@@ -31,6 +32,7 @@ struct link {
 	int64_t shutdown_end;                    /* its farewell's records end here; -1 none */
 	struct timer grace, silence, gone;
 	struct suspect suspect;                  /* suspects.c judges it */
+	struct reach reach;                      /* unreachable.c judges it */
 };
 
 static inline struct link *link_of(struct node *n, int32_t broker) /* NULL: never seen */

@@ -11,7 +11,9 @@
 #include <stdio.h>
 
 #include "common/base/log.h"
+#include "controller/core/ctl_bypass.h"
 #include "controller/server/link.h"
+#include "controller/server/unreachable.h"
 
 #define TICK_US 100000
 #define LATE_US 100000    /* a tick so late: this process stood still */
@@ -56,6 +58,26 @@ void suspects_pulse(struct node *n, const Weir__Pulse *m)
 		suspect_heard(&l->suspect, env_mono_us(n->env));
 }
 
+/* The bypass is repeated, because new topics and failovers may make the broker a leader again. */
+static void bypass_broker(const struct link *l, int64_t now_us)
+{
+	struct node *n = l->node;
+	int32_t *reached = mem_alloc(n->links.n * sizeof(*reached));
+	struct bypass b = { l->id, reach_is_cut_off(&l->reach, now_us), reached, 0 };
+	struct ctl_cmd cmd = { .kind = CTL_BYPASS, .bypass = &b };
+	struct asked_by nobody = { 0 };
+
+	MAP_FOR (slot, &n->links) {
+		const struct link *other = slot->value;
+
+		if (reach_is_better(&other->reach, &l->reach, now_us))
+			reached[b.n_reached++] = other->id;
+	}
+	if (b.n_reached > 0)
+		(void)node_submit(n, &cmd, &nobody);
+	mem_free(reached);
+}
+
 /* Sockets are read before timers run: whatever arrived while we stood still has been heard. */
 static void on_tick(void *arg)
 {
@@ -68,8 +90,15 @@ static void on_tick(void *arg)
 
 		if (late_us > LATE_US)
 			suspect_excuse(&l->suspect, now_us, late_us);
-		if (!is_judged(l))
+		if (!is_judged(l)) {
+			l->reach = (struct reach){ .unsteady_us = now_us };
 			continue;
+		}
+		if (unreachable_judge_broker(l, late_us > LATE_US)) {
+			ask_others(l);
+			if (l->reach.is_unreachable)
+				bypass_broker(l, now_us);
+		}
 		switch (suspect_judge(&l->suspect, now_us)) {
 		case SUSPECT_NOTHING: break;
 		case SUSPECT_LOOK: ask_others(l); break;
@@ -130,10 +159,13 @@ void suspects_looked(struct session *s, const Weir__Looked *m)
 		return;
 	log_debug("controller", "a broker probed a silent broker", F_I64("broker", s->link->id),
 		  F_I64("silent", m->id), F_I64("answered", m->has_answered));
-	if (m->has_answered)
+	if (m->has_answered) {
 		suspect_heard(&at->suspect, env_mono_us(s->node->env));
-	else
+		reach_note_success(&at->reach, &s->link->reach, env_mono_us(s->node->env));
+	} else {
 		suspect_missed(&at->suspect, s->link->id);
+		reach_note_miss(&at->reach, &s->link->reach, env_mono_us(s->node->env));
+	}
 }
 
 static void give_up(struct link *l)

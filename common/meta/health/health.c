@@ -76,6 +76,8 @@ static void judge_controllers(struct arena *mem, const struct health_facts *v, s
 		f.detail = "no controller responds: metadata cannot change";
 	else if (h->is_leaderless)
 		f.detail = "no controller is active: metadata cannot change";
+	else if (2 * s->n_silent_voters >= all && findings_get(s->findings, CHECK_CONTROLLER_DISKS))
+		f.detail = "no majority of the controllers can write: metadata cannot change";
 	else {
 		f.grade = s->n_silent_voters ? GRADE_WARNING : GRADE_OK;
 		f.detail = arena_printf(mem, "%zu of %zu up, %d leads", all - s->n_silent_voters,

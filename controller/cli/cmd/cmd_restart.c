@@ -3,6 +3,7 @@
  * Counted from the image: a partition loses the node from its ISR, and is then below
  * min.insync.replicas (acks=all is refused) or without a leader. */
 #include "common/base/text.h"
+#include "common/meta/health/findings.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/local/local_view.h"
@@ -174,6 +175,9 @@ static void print_controller(struct cli *cli, const struct view *v, const struct
 	remedy = missing >= 0 ? local_remedy(cli, v, missing) : NULL;
 	if (remedy)
 		printf("    next: %s\n", remedy);
+	else if (findings_get(v->controller->findings, CHECK_CONTROLLER_DISKS))
+		printf("    next: a controller's disk has stalled: %s cluster health\n",
+		       cli->program);
 	else if (missing >= 0)
 		printf("    next: start controller %d again: %s quorum describe\n", missing,
 		       cli->program);

@@ -72,6 +72,13 @@ void raft_set_election_timeout(struct raft *r, int64_t min_ms, int64_t max_ms)
 	r->o.election_max_ms = max_ms;
 }
 
+void raft_set_stalled(struct raft *r, int32_t peer, bool is_stalled)
+{
+	for (int32_t i = 0; i < r->n_peers; i++)
+		if (r->peers[i].who.id == peer)
+			r->peers[i].is_stalled = is_stalled;
+}
+
 /* Its vote has not left yet, so a new campaign would only spoil the current one. */
 static bool is_vote_overdue(const struct raft *r)
 {
@@ -326,6 +333,7 @@ void raft_log_changed(struct raft *r, struct raft_effects *out)
 		n--;
 	r->pending[n].seq = out->persist;
 	r->pending[n].end = r->log.end;
+	r->pending[n].appended_ms = r->now_ms;
 	r->n_pending = n + 1;
 }
 

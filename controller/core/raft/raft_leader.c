@@ -36,6 +36,7 @@ void raft_lead(struct raft *r, struct raft_effects *out)
 		 * has_majority would end this term at once. */
 		*p = (struct raft_peer){ .who = p->who,
 					 .is_voter = p->is_voter,
+					 .is_stalled = p->is_stalled,
 					 .contact_ms = r->now_ms,
 					 .progress_ms = r->now_ms,
 					 .caught_up_ms = RAFT_NEVER,
@@ -104,6 +105,15 @@ void raft_on_append_reply(struct raft *r, const struct raft_msg *m, struct raft_
 	raft_try_transfer(r, out);
 }
 
+/* A disk that is no slower than the others may still finish later: its round began later, or has
+ * more syncs.  So the leader also gets a multiple of the time that the majority needed. */
+static int64_t compute_disk_allowance_ms(const struct raft *r)
+{
+	int64_t needed_ms = r->n_pending > 0 ? r->now_ms - r->pending[0].appended_ms : 0;
+
+	return i64_min(3 * needed_ms, RAFT_SLOWDOWN_MAX * r->o.election_min_ms);
+}
+
 /* "If there exists an N such that N > commitIndex, a majority of matchIndex[i] >= N, and
  * log[N].term == currentTerm: set commitIndex = N."  Terms grow, so all from term_start on is of
  * this term. */
@@ -118,7 +128,7 @@ void raft_leader_commit(struct raft *r, struct raft_effects *out)
 	if (r->commit == r->known_commit)
 		r->stalled_ms = RAFT_NEVER;
 	else if (r->stalled_ms == RAFT_NEVER)
-		r->stalled_ms = r->now_ms;
+		r->stalled_ms = r->now_ms + compute_disk_allowance_ms(r);
 	/* Both of the following change who votes, which needs a commit of this term and the set
 	 * before it committed. */
 	if (r->commit <= r->term_start || r->voters.end > r->commit)

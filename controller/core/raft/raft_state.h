@@ -37,6 +37,7 @@ enum raft_peer_state { RAFT_PROBE, RAFT_REPLICATE, RAFT_SENDING_SNAPSHOT };
 struct raft_peer {
 	struct raft_voter who;
 	bool is_voter;
+	bool is_stalled;                 /* it responds, but its disk does not */
 	bool granted;                    /* (pre-)candidate: it would, or did, vote for us */
 	enum raft_peer_state state;      /* leader: the rest */
 	int64_t match, next;
@@ -70,6 +71,7 @@ struct raft {
 	int32_t n_pending;               /* appends that are not on disk: their number and end */
 	struct {
 		int64_t seq, end;
+		int64_t appended_ms;
 	} pending[RAFT_PENDING_MAX];
 	/* The voter set in force and the one before it, which is committed. */
 	struct raft_voters_at voters, voters_before;

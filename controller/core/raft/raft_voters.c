@@ -307,7 +307,7 @@ static struct raft_peer *best_voter(struct raft *r)
 static bool is_silent(const struct raft *r, const struct raft_peer *p)
 {
 	/* The same patience with which a leader counts its own majority. */
-	return r->now_ms - p->contact_ms >= r->o.election_min_ms;
+	return p->is_stalled || r->now_ms - p->contact_ms >= r->o.election_min_ms;
 }
 
 static struct raft_peer *add_peer(struct raft *r, struct raft_voter who)

@@ -18,6 +18,7 @@
 
 #define APPEND_BYTES (1 << 20)
 #define CLOSED_MS 5
+#define HELD_MAX 4096 /* a hung disk must not fill the memory; Raft tolerates lost messages */
 
 static void on_persisted(void *arg, int64_t seq);
 static void on_failed(void *arg, enum err);
@@ -127,6 +128,7 @@ void quorum_stop(struct quorum *q)
 	q->phase = QUORUM_OVER;
 	timer_clear(q->env, &q->tick);
 	timer_clear(q->env, &q->missing);
+	timer_clear(q->env, &q->disk.tick);
 	quorum_hang_up(q);
 	quorum_drop_changes(q);
 	LIST_FOR (h, &q->held, struct held, in_quorum) {
@@ -143,6 +145,7 @@ void quorum_free(struct quorum *q)
 	if (q->has_raft)
 		raft_fini(&q->raft);
 	mlog_close(q->log);
+	file_put(q->disk.file);
 	arena_fini(&q->scratch);
 	mem_free(q);
 }
@@ -274,6 +277,7 @@ void quorum_run(struct quorum *q)
 	raft_init(&q->raft, &o, &f, env_mono_ms(q->env));
 	q->has_raft = true;
 	quorum_witness_start(q);
+	quorum_watch_disk(q);
 	mem_free(runs);
 	(void)quorum_step(q, &ev);
 }
@@ -570,6 +574,9 @@ static void send_all(struct quorum *q)
 			quorum_send(q, &o->msg);
 			continue;
 		}
+		if (q->n_held == HELD_MAX)
+			continue;
+		q->n_held++;
 		h = mem_alloc(sizeof(*h));
 		h->out = *o;
 		list_push_back(&q->held, &h->in_quorum);
@@ -581,6 +588,7 @@ static void release_held(struct quorum *q)
 	LIST_FOR (h, &q->held, struct held, in_quorum)
 		if (h->out.after <= q->raft.persisted) {
 			quorum_send(q, &h->out.msg);
+			q->n_held--;
 			list_remove(&h->in_quorum);
 			mem_free(h);
 		}

@@ -288,6 +288,16 @@ static int64_t wall_of(struct quorum *q, int64_t mono_ms)
 	return mono_ms <= RAFT_NEVER ? -1 : env_wall_ms(q->env) - (env_mono_ms(q->env) - mono_ms);
 }
 
+/* As in Kafka, where a follower that cannot write stops fetching. */
+static int64_t find_last_fetch_ms(const struct quorum *q, const struct raft_peer *p)
+{
+	const struct hello *h = quorum_heard(q, p->who.id);
+
+	if (h == NULL || !h->disk.is_stalled)
+		return p->contact_ms;
+	return i64_min(p->contact_ms, h->disk.heard_ms - h->disk.delay_ms);
+}
+
 static void fill_progress(struct quorum *q, struct raft_voter who, Weir__QuorumMember *m)
 {
 	const struct raft *r = &q->raft;
@@ -306,7 +316,7 @@ static void fill_progress(struct quorum *q, struct raft_voter who, Weir__QuorumM
 		if (!raft_voter_eq(p->who, who))
 			continue;
 		m->log_end = p->match;
-		m->last_fetch_ms = wall_of(q, p->contact_ms);
+		m->last_fetch_ms = wall_of(q, find_last_fetch_ms(q, p));
 		/* A peer that has everything is caught up as of its last answer, however long ago
 		 * the last record came. */
 		m->last_caught_up_ms = p->match == r->log.end && p->contact_ms > RAFT_NEVER
@@ -360,11 +370,12 @@ bool quorum_is_replaced(const struct quorum *q, int32_t id)
 bool quorum_hears_of(const struct quorum *q, int32_t id)
 {
 	const struct raft_voter *who = voter_of(q, id);
+	const struct hello *h = quorum_heard(q, id);
 	const struct raft *r = &q->raft;
 
 	if (id == q->o->id)
-		return true;
-	if (quorum_heard(q, id) == NULL || quorum_is_replaced(q, id))
+		return !q->disk.watch.is_stalled;
+	if (h == NULL || h->disk.is_stalled || quorum_is_replaced(q, id))
 		return false;
 	for (int32_t i = 0; who != NULL && quorum_leads(q) && i < r->n_peers; i++)
 		if (raft_voter_eq(r->peers[i].who, *who))
@@ -381,6 +392,8 @@ static void tell_silent(const struct quorum *q, int32_t id, struct text *t)
 	text_printf(t, " %d", id);
 	if (quorum_address(q, id, &addr))
 		h = quorum_at(q, &addr);
+	if (id == q->o->id || (h != NULL && h->self.who.id == id && h->disk.is_stalled))
+		text_printf(t, " (its disk has stalled)");
 	if (h != NULL && h->self.who.id != id)
 		text_printf(t, " (%d answers at its address %s:%d)", h->self.who.id, addr.host,
 			    addr.port);

@@ -390,6 +390,7 @@ static bool take_hello(const struct quorum *q, const Weir__Hello *m, struct hell
 	memcpy(h->self.addr.host, m->host, strlen(m->host));
 	h->self.addr.port = m->port;
 	h->knows_mirrors = m->knows_mirrors;
+	h->disk = quorum_read_disk_report(q, m);
 	h->is_too_old = !h->knows_mirrors && q->on->uses_mirrors(q->arg);
 	if (m->behind != NULL)
 		memcpy(h->behind, m->behind, size_min(strlen(m->behind), sizeof(h->behind) - 1));
@@ -496,6 +497,7 @@ static void say_hello(struct quorum *q, struct rpc *rpc, bool is_dialled)
 	m.behind = q->behind[0] != 0 ? q->behind : NULL;
 	m.has_findings = q->findings.n > 0;
 	m.findings = (ProtobufCBinaryData){ q->findings.n, q->findings.at };
+	quorum_write_disk_report(q, &m);
 	voters_to_tell(q, &voters);
 	quorum_write_voters(&voters, &rows);
 	m.voters = rows.list;

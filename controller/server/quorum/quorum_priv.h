@@ -2,6 +2,7 @@
 #pragma once
 #include "common/env/nudge.h"
 #include "controller/server/quorum/quorum.h"
+#include "controller/server/quorum/quorum_disk.h"
 #include "controller/server/quorum/quorum_msg.h"
 
 #define CLUSTER_ID_MAX 64
@@ -26,6 +27,7 @@ struct hello {                           /* what somebody said of himself */
 	char behind[QUORUM_BEHIND_BYTES];
 	struct quorum_voters voters;
 	struct packed_findings findings;
+	struct disk_report disk;
 };
 struct peer {                            /* whom this controller dials */
 	struct list in_quorum;
@@ -73,6 +75,7 @@ struct quorum {
 	struct timer tick;
 	struct nudge announce;           /* appended batches, once per turn */
 	struct list peers, visitors, held, changes;
+	int32_t n_held;
 	const struct ctl_asker *asker;   /* of the change that is being tried; NULL: none is */
 	struct quorum_voters base;       /* while the log names no voters */
 	struct quorum_voters proposed;
@@ -88,6 +91,7 @@ struct quorum {
 	bool has_snapshot_set;
 	struct arena scratch;
 	struct packed_findings findings; /* ours, as in the last hello */
+	struct quorum_disk disk;
 	/* quorum_witness.c */
 	int64_t witnessed_end, witnessed_term;
 	int64_t led_ms;                  /* when a leader was known last; before that, the start */

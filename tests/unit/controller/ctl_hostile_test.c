@@ -235,14 +235,17 @@ static void hostile_balancer(struct ctlworld *w, struct prng *p, struct arena *a
 	c->alter_balancer = MAKE(Weir__AlterBalancer, weir__alter_balancer__descriptor);
 }
 
+static void hostile_register(struct ctlworld *w, struct prng *p, struct arena *a, struct ctl_cmd *c)
+{
+	c->reg.m = MAKE(Weir__RegisterBroker, weir__register_broker__descriptor);
+}
+
 static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 {
 	struct ctl_cmd c = { .kind = (enum ctl_kind)prng_below(p, CTL_ELECT_LEADERLESS + 1) };
 
 	switch (c.kind) {
-	case CTL_REGISTER:
-		c.reg.m = MAKE(Weir__RegisterBroker, weir__register_broker__descriptor);
-		break;
+	case CTL_REGISTER: hostile_register(w, p, a, &c); break;
 	case CTL_UNREGISTER:
 		if (prng_chance(p, 9, 10))
 			return;
@@ -304,6 +307,7 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 	case CTL_ACTIVATE:
 	case CTL_REBALANCE:
 	case CTL_ELECT_LEADERLESS:
+	case CTL_BYPASS:
 	case CTL_SET_VOTERS: break;
 	}
 	(void)ctlworld_do(w, &c);
