@@ -52,13 +52,18 @@ static void run_change(struct job *job)
 	c->err = c->work(c, c->log);
 }
 
+void log_change_release(struct log_change *c, enum err e)
+{
+	c->p->log = plog_take_back(c->p->log);
+	c->log = NULL;
+	end_change(c, e);
+}
+
 static void return_log(struct job *job)
 {
 	struct log_change *c = CONTAINER_OF(job, struct log_change, job);
 
-	c->p->log = plog_take_back(c->p->log);
-	c->log = NULL;
-	end_change(c, c->err);
+	log_change_release(c, c->err);
 }
 
 static void begin_change(struct mail *mail)
@@ -74,6 +79,10 @@ static void begin_change(struct mail *mail)
 	}
 	c->log = p->log;
 	p->log = plog_lend(c->log);
+	if (c->hold) {
+		c->hold(c);
+		return;
+	}
 	c->job = (struct job){ .work = run_change, .done = return_log };
 	partition_submit(p, &c->job);
 }

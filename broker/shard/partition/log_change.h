@@ -14,6 +14,9 @@ struct log_change {
 	bool (*begin)(struct log_change *);
 	/* In the job.  It must not use the partition. */
 	enum err (*work)(struct log_change *, struct plog *);
+	/* Instead of `work`, for a change that spans two disks.  On the shard, with the log lent:
+	 * it starts jobs of its own, which may use `log` until log_change_release. */
+	void (*hold)(struct log_change *);
 	/* On the shard, once, with the log back in place.  ERR_CLOSED: `work` did not run, because
 	 * `begin` declined, or the partition was dropped or had failed.  Either of those may also
 	 * have happened while it ran. */
@@ -28,6 +31,7 @@ struct log_change {
 
 /* Calls nothing before it returns. */
 void log_change_submit(struct partition *, struct log_change *);
+void log_change_release(struct log_change *, enum err); /* after `hold`; calls `end` */
 bool log_change_is_pending(const struct partition *); /* one is queued or running */
 /* For a callback that needs the log itself, such as the done() of a flush.  True: the log is lent,
  * and mail->fn runs after the change's `end`.  The caller holds the partition until then. */
