@@ -246,7 +246,8 @@ static void on_job(void *x, void *unused)
 	struct actor *home = actor_of(j->home);
 
 	(void)unused;
-	if (home->machine->world->now_us < home->machine->hung_until_us) {
+	if (home->machine->world->now_us < home->machine->hung_until_us &&
+	    (home->machine->hung_disk == DISK_NONE || home->machine->hung_disk == j->disk)) {
 		machine_at(home->machine, home->machine->hung_until_us, on_job, j, NULL);
 		return;
 	}

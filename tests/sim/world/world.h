@@ -69,6 +69,7 @@ struct machine {
 	int64_t turn_us_max; /* how long an actor may take to notice */
 	int64_t job_us_more; /* its device is slow: a job may wait so much longer */
 	int64_t hung_until_us; /* its device does not answer: no job ends before */
+	int hung_disk;         /* the job->disk that this applies to; DISK_NONE: all */
 	int64_t sip_us;        /* it reads its connections so slowly: a pause after each frame */
 	int64_t deaf_until_us; /* its queue of connections is full: who dials hears nothing */
 	bool must_not_wait;    /* its actors are the shards of a serving broker: disk_cache.h */
