@@ -123,15 +123,6 @@ static struct uuid active_id(const struct plog *l)
 	return file_id(l->home.env, path);
 }
 
-/* Its open file would go on taking records that no start finds. */
-bool plog_is_there(const struct plog *l)
-{
-	for (int32_t i = 0; i < l->n; i++)
-		if (l->v[i].is_gone)
-			return false;
-	return uuid_is_zero(l->active_id) || uuid_eq(active_id(l), l->active_id);
-}
-
 /* The last entry of each index tells the writer where to go on. */
 enum err plog_activate(struct plog *l)
 {

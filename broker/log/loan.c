@@ -30,6 +30,7 @@ struct plog *plog_lend(struct plog *l)
 			    .end = l->end,
 			    .recovery_point = l->recovery_point,
 			    .failed = l->failed,
+			    .active_id = l->active_id,
 			    .fresh_bytes = l->fresh_bytes,
 			    .generation = l->generation,
 			    .has_holes = l->has_holes,

@@ -43,9 +43,8 @@ void plog_exchange_work(struct plog_exchange *x)
 	x->err = x->env->files->sync_dir(x->env, x->dir);
 }
 
-/* A reader asks the log between two turns of its shard, so he meets the old segments or the new
- * one.  There is no way back from here: what fails half way is the end of this log, and the next
- * start goes on. */
+/* The log is borrowed, so a reader gets either the old segments or the new one.  There is no way
+ * back from here: an error fails the log, and the next start completes the exchange. */
 enum err plog_exchange_switch(struct plog *l, struct plog_exchange *x)
 {
 	int32_t i = first_of(l, x);
@@ -193,7 +192,7 @@ static enum err rename_all(struct plog *l, int64_t base, const char *from, const
 	return e;
 }
 
-/* Not replaced by a rename, which would free their blocks on the shard: with `discard` that waits
+/* Not replaced by a rename, which would free their blocks in the loan: with `discard` that waits
  * for the device.  The producers' snapshot tells of what is before the segment, and stays. */
 static enum err retire_first(struct plog *l, struct segment *s)
 {

@@ -3,12 +3,14 @@
  *
  *   files                          the log                         who
  *   <base>.log.cleaned, synced     old                             the caller, in jobs
- *   ... renamed to .swap           old; a start finishes it        plog_exchange_begin, shard
+ *   ... renamed to .swap           old; a start finishes it        plog_exchange_begin, loan
  *   names synced                   "                               plog_exchange_work, job
- *   old ones to .deleted           new, from one call to the next  plog_exchange_switch, shard
+ *   old ones to .deleted           new, from one call to the next  plog_exchange_switch, loan
  *   names synced                   "                               plog_exchange_work, job
- *   new ones lose their suffix     "                               plog_exchange_end, shard
+ *   new ones lose their suffix     "                               plog_exchange_end, loan
  *   .deleted unlinked              "                               plog_exchange_clear, job
+ *
+ * "loan" is a job that has borrowed the log (loan.h); the other jobs leave it in use.
  *
  * The last rename to .swap is the one that counts: a start that finds a .cleaned file of a segment
  * takes all of it away (recover.c).  Names and rules are Kafka's; the syncs between the steps are

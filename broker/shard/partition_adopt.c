@@ -155,7 +155,6 @@ static void take_conf(struct partition *p, const struct image_topic *t)
 	resolve_throttles(p, t);
 	c = partition_log_config(p);
 	plog_set_config(p->log, &c);
-	move_refresh_conf(p, &c);
 	flushing_note_config(p);
 }
 

@@ -73,7 +73,8 @@ void partition_close(struct partition *p, bool is_synced)
 
 	if (p->state != PARTITION_OPEN)
 		return;
-	if (partition_failed_alone(p, ERR_OK)) {
+	if (plog_ran_out(p->log) ||
+	    (!plog_is_there(p->log) && dirs_check(p->shard->broker->dirs, p->dir))) {
 		dirs_unsettle(p->shard->broker->dirs, p->dir);
 		return;
 	}

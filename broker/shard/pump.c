@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 
 #include "broker/shard/dirs/dir_assignments.h"
+#include "broker/shard/tasks/file_checks.h"
 #include "broker/shard/tasks/maintenance.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/base/ctl.h"
@@ -56,7 +57,7 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	list_init(&s->gatherers);
 	list_init(&s->hw_lagging);
 	list_init(&s->throttled);
-	list_init(&s->scrubber.due);
+	scrubbing_init(s);
 	list_init(&s->deletions);
 	list_init(&s->renames);
 	list_init(&s->renaming);
@@ -104,6 +105,7 @@ void shard_stop(struct shard *s)
 void shard_free(struct shard *s)
 {
 	scrub_run_free(s);
+	file_checks_free(s);
 	MAP_FOR (slot, &s->partitions)
 		partition_free(slot->value);
 	removal_forget(s);

@@ -61,8 +61,8 @@ static void answer(struct query_op *op, struct partition *p)
 		    : p->state != PARTITION_OPEN ? partition_refusal(p)
 		    : !p->conf.is_compacted      ? KERR_POLICY_VIOLATION
 						 : KERR_NONE;
-	if (op->error == KERR_NONE && op->in[IN_BEGIN] && compacting_want(p))
-		op->error = KERR_KAFKA_STORAGE_ERROR;
+	if (op->error == KERR_NONE && op->in[IN_BEGIN])
+		compacting_want(p);
 	if (op->error != KERR_NONE)
 		return;
 	facts = mem_alloc(sizeof(*facts));
@@ -89,7 +89,7 @@ static void fill(struct facts *f, struct partition *p)
 		r->open_from = partition_last_stable(p);
 	if (compacting_trouble(p, f->problem, sizeof(f->problem)))
 		r->problem = str_of(f->problem);
-	if (compacting_extent(p, &extent))
+	if (compacting_extent(p, &extent) == ERR_IO)
 		return;
 	r->clean_bytes = extent.clean_bytes;
 	r->dirty_bytes = extent.dirty_bytes;

@@ -2,7 +2,7 @@
  * changes.
  *
  * Where it may work and what stays: compact_plan.h, compact_filter.h.  The work runs in slices in
- * jobs, each opening what it reads; on the shard only the segments are exchanged (segment_swap.h):
+ * jobs, each opening what it reads; only the exchange of segments needs the log (segment_swap.h):
  *
  *   plog_compact_look    shard   is there anything to do?
  *   compaction_new      shard   remembers the log's segments; not while another one is there
@@ -53,15 +53,19 @@ struct compaction {
 };
 
 /* What was appended so far becomes old enough for compaction.  *offset: where a new segment begins,
- * as log_appended's roll_offset; -1: the last one was empty. */
+ * as log_appended's roll_offset; -1: the last one was empty.  Blocks. */
 must_check enum err plog_end_segment(struct plog *, int64_t *offset);
 /* Does a segment that has ended, and is not on the device yet with its indexes, begin before it? */
 bool plog_is_closing(const struct plog *, int64_t offset);
-/* Cheap unless min_lag_ms is set: then segments are asked for their youngest record. */
+/* Makes no file call.  ERR_PENDING: min_lag_ms needs times that are not loaded; the extent is then
+ * an upper bound. */
 must_check enum err plog_compact_look(struct plog *, const struct compact_bounds *,
 				     struct compact_extent *);
-/* When the oldest record that was not compacted was written; INT64_MAX: none, or unknown. */
-int64_t plog_compact_oldest(struct plog *, const struct compact_extent *);
+/* Loads a few of those times; blocks. */
+must_check enum err plog_compact_load_times(struct plog *, int64_t from);
+/* The time of the oldest record that was not compacted; INT64_MAX: it has none.  Blocks. */
+must_check enum err plog_compact_oldest(struct plog *, const struct compact_extent *,
+					int64_t *time_ms);
 /* Segment i as a round sees it. */
 struct compact_segment plog_compact_segment(const struct plog *, int32_t i);
 

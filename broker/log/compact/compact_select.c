@@ -1,6 +1,8 @@
-/* compact_select.c - on the shard: is there anything to compact, and which segments would it be? */
+/* compact_select.c - is there anything to compact, and which segments would it be? */
 #include "broker/log/compact/compact.h"
 #include "broker/log/state.h"
+
+#define TIMES_MAX 4 /* loaded by one call, which appends wait for */
 
 enum err plog_end_segment(struct plog *l, int64_t *offset)
 {
@@ -54,17 +56,24 @@ bool plog_is_closing(const struct plog *l, int64_t offset)
 	return n < l->n - 1 && l->v[n].base < offset;
 }
 
-static enum err list_segments(struct plog *l, const struct compact_bounds *b,
-			      struct compact_segment *v)
+static bool lacks_time(const struct plog *l, int32_t i, int64_t from)
+{
+	return i < l->n - 1 && plog_segment_end(l, i) > from && l->v[i].max_time_ms == TIME_UNKNOWN;
+}
+
+enum err plog_compact_load_times(struct plog *l, int64_t from)
 {
 	enum err e = ERR_OK;
 
-	for (int32_t i = 0; i < l->n && !e; i++) {
-		if (b->min_lag_ms > 0 && i < l->n - 1 && plog_segment_end(l, i) > b->from)
-			e = segment_max_time(&l->home, &l->v[i]);
-		v[i] = plog_compact_segment(l, i);
+	for (int32_t i = 0, n = 0; i < l->n && n < TIMES_MAX && !e; i++) {
+		if (!lacks_time(l, i, from))
+			continue;
+		e = segment_max_time(&l->home, &l->v[i]);
+		if (!e && lacks_time(l, i, from))
+			e = ERR_CORRUPT; /* its index holds that value; a retry would never end */
+		n++;
 	}
-	return e;
+	return plog_fail(l, e);
 }
 
 enum err plog_compact_look(struct plog *l, const struct compact_bounds *bounds,
@@ -72,28 +81,31 @@ enum err plog_compact_look(struct plog *l, const struct compact_bounds *bounds,
 {
 	struct compact_bounds b = *bounds;
 	struct compact_segment *v;
-	enum err e;
+	enum err e = ERR_OK;
 
 	*out = (struct compact_extent){ 0 };
 	if (l->failed)
 		return ERR_IO;
 	v = mem_alloc((size_t)l->n * sizeof(*v));
 	b.most = i64_min(b.most, l->recovery_point);
-	e = list_segments(l, &b, v);
-	if (e == ERR_OK)
-		compact_measure(v, n_closed(l), &b, out);
+	for (int32_t i = 0; i < l->n; i++) {
+		if (b.min_lag_ms > 0 && lacks_time(l, i, b.from))
+			e = ERR_PENDING;
+		v[i] = plog_compact_segment(l, i);
+	}
+	compact_measure(v, n_closed(l), &b, out);
 	mem_free(v);
-	return plog_fail(l, e);
+	return e;
 }
 
-int64_t plog_compact_oldest(struct plog *l, const struct compact_extent *extent)
+enum err plog_compact_oldest(struct plog *l, const struct compact_extent *extent, int64_t *time_ms)
 {
 	int32_t i = extent->first_dirty;
 	struct log_walk hop;
+	enum err e = i < extent->n ? plog_use(l, i) : ERR_NOT_FOUND;
 
-	if (i >= extent->n || plog_use(l, i) != ERR_OK ||
-	    segment_seek(&l->home, &l->v[i], extent->from, &hop) != ERR_OK ||
-	    hop.batch.max_timestamp_ms < 0)
-		return INT64_MAX;
-	return hop.batch.max_timestamp_ms;
+	if (!e)
+		e = segment_seek(&l->home, &l->v[i], extent->from, &hop);
+	*time_ms = e || hop.batch.max_timestamp_ms < 0 ? INT64_MAX : hop.batch.max_timestamp_ms;
+	return e == ERR_NOT_FOUND ? ERR_OK : e;
 }

@@ -81,6 +81,7 @@ struct shard {
 	struct shard_journaling journaling;
 	int64_t bytes_to_measure; /* appended until the free space is measured again (space.h) */
 	struct scrubber scrubber;
+	struct file_checks *file_checks[BROKER_DIRS_MAX]; /* file_checks.h; NULL: none is due */
 	struct list openings;  /* partitions whose logs are being opened, oldest first */
 	struct arena open_jobs; /* their memory, while there are any */
 	int32_t n_open_jobs;

@@ -139,13 +139,6 @@ void copy_state_note_dropped(struct partition *p)
 		persist_producers(p, plog_end(p->log));
 }
 
-enum err copy_state_write_beside(const struct partition *p, const char *dir)
-{
-	int32_t done = p->copy.done_order;
-
-	return done > 0 ? order_file_write(p->shard->env, dir, done) : ERR_OK;
-}
-
 bool copy_state_is_sealed(const struct partition *p)
 {
 	return p->copy.topic_state == WEIR__MIRROR_TOPIC_STATE__MIRROR_SEALED &&

@@ -33,8 +33,6 @@ bool copy_state_has_order(const struct partition *);
 /* The replica neither leads nor follows.  The order may have to wait, or the partition fail. */
 void copy_state_carry_out_order(struct partition *);
 void copy_state_note_dropped(struct partition *);
-/* A move takes the record of orders to the replica's new directory. */
-must_check enum err copy_state_write_beside(const struct partition *, const char *dir);
 
 /* Read-only, but its own producers' retries are recognized and their transactions end. */
 bool copy_state_is_sealed(const struct partition *);

@@ -119,7 +119,7 @@ void durable_start_end_checkpoint(struct partition *p, enum err written)
 	const struct durable_start *d = &p->durable_start;
 	bool is_checkpointed;
 
-	if ((d->checkpointing <= d->offset && !d->was_refused) || !is_served(p))
+	if ((d->checkpointing <= d->offset && !d->was_refused) || !is_served(p) || p->is_swapping)
 		return;
 	is_checkpointed = !written && !start_marker_is_needed(p->log);
 	if (is_checkpointed && !start_marker_is_dir_unsynced(p->log))

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "broker/log/presence.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/listener.h"
@@ -77,15 +78,6 @@ struct plog_config partition_log_config(const struct partition *p)
 	};
 }
 
-/* Out of descriptors or space half way, or its files were taken away: that says nothing about
- * the device. */
-bool partition_failed_alone(struct partition *p, enum err e)
-{
-	return plog_is_shortage(e) || (p->log && plog_ran_out(p->log)) ||
-	       (p->log && !plog_is_there(p->log) && p->dir >= 0 &&
-		dirs_check(p->shard->broker->dirs, p->dir));
-}
-
 bool partition_note_full(struct partition *p, enum err e)
 {
 	if (e == ERR_NOFILES || e == ERR_PENDING)
@@ -147,6 +139,49 @@ void partition_job_back(struct partition *p)
 	shard_note_applied(s); /* it may have been the one that was waited for */
 }
 
+struct diagnosis {
+	struct job job;
+	struct dirs *dirs;
+	int dir;
+	struct log_presence *presence;
+};
+
+/* Files that were taken away say nothing about the device. */
+static void run_diagnosis(struct job *job)
+{
+	struct diagnosis *d = CONTAINER_OF(job, struct diagnosis, job);
+
+	if (dirs_check(d->dirs, d->dir) && log_presence_check(job->home, d->presence))
+		dirs_fail(d->dirs, d->dir);
+}
+
+static void free_diagnosis(struct job *job)
+{
+	struct diagnosis *d = CONTAINER_OF(job, struct diagnosis, job);
+
+	mem_free(d->presence);
+	mem_free(d);
+}
+
+static void diagnose_directory(struct partition *p)
+{
+	struct dirs *dirs = p->shard->broker->dirs;
+	struct diagnosis *d;
+
+	if (p->dir < 0 || atomic_load(&dirs->v[p->dir].offline))
+		return;
+	if (!p->log) {
+		dirs_fail(dirs, p->dir);
+		return;
+	}
+	d = mem_alloc(sizeof(*d));
+	*d = (struct diagnosis){ .job = { .work = run_diagnosis, .done = free_diagnosis },
+				 .dirs = dirs,
+				 .dir = p->dir,
+				 .presence = log_presence_new(p->log) };
+	partition_submit(p, &d->job);
+}
+
 /* The whole directory goes offline with it, if it can be its device's fault: one that failed once
  * is not trusted again (KIP-112). */
 void partition_fail(struct partition *p, enum err e)
@@ -157,10 +192,9 @@ void partition_fail(struct partition *p, enum err e)
 	log_error("partition", "the partition is offline: its log cannot be used",
 		  F_Z("partition", p->dir_name), F_Z("error", err_text(e)));
 	p->state = PARTITION_OFFLINE;
-	if (partition_failed_alone(p, e))
-		dirs_unsettle(p->shard->broker->dirs, p->dir);
-	else if (p->dir >= 0)
-		dirs_fail(p->shard->broker->dirs, p->dir);
+	dirs_unsettle(p->shard->broker->dirs, p->dir);
+	if (!plog_is_shortage(e) && !(p->log && plog_ran_out(p->log)))
+		diagnose_directory(p);
 	PARTITION_NOTIFY(failed, p, KERR_KAFKA_STORAGE_ERROR);
 }
 

@@ -110,7 +110,7 @@ struct partition {
 	struct list saves; /* snapshots of the producers that are to be written (persist.c) */
 	int64_t epochs_saving_from; /* lowest offset that this write concerns */
 	int64_t recovery_point; /* once the log is closed */
-	int64_t seen_end;       /* its files were there when the log ended here */
+	int64_t seen_end;       /* its files were last checked when the log ended here */
 	struct list waits; /* parked acks=all appends, by required offset (delayed_produce.h) */
 	struct list watches;    /* parked reads (read.h) */
 	/* On the shard's list of high watermarks that followers have not heard of. */
@@ -133,6 +133,7 @@ struct partition {
 	struct reconcile reconcile;
 	struct report *report;  /* of what it lost, or NULL (replica_report.h) */
 	struct move *move;      /* to another log directory, or NULL (move.h) */
+	bool is_swapping;       /* its move is changing its path: no job may start on that */
 	int64_t compacted_to;   /* each key once below; cleaner-offset-checkpoint */
 	struct compact_note *compact; /* or NULL (compacting.h) */
 	struct scrubbed scrubbed;
@@ -171,7 +172,6 @@ void partition_free(struct partition *);
 void partition_step(struct partition *, const struct replica_event *);
 /* The log refused: the directory goes offline, whoever waits is told. */
 void partition_fail(struct partition *, enum err);
-bool partition_failed_alone(struct partition *, enum err); /* its log, not its directory */
 /* True: it is offline, or is so from now on: its directory failed with another one (KIP-112). */
 bool partition_fail_if_lost(struct partition *);
 /* Was it only a full disk, or no descriptor for a file?  Then nothing is lost: writing goes on

@@ -46,7 +46,7 @@ void persist_epochs(struct partition *p)
 {
 	struct epochs_job *j;
 
-	if (persist_is_saved(p) || p->is_saving_epochs)
+	if (persist_is_saved(p) || p->is_saving_epochs || p->is_swapping)
 		return;
 	j = mem_alloc(sizeof(*j) + sizeof(j->rows[0]) * (size_t)p->epochs.n);
 	j->job = (struct job){ .work = epochs_work, .done = epochs_done };
@@ -106,8 +106,9 @@ static void begin_save(struct partition *p)
 {
 	struct producers_job *j = LIST_FIRST(&p->saves, struct producers_job, node);
 
-	if (!j)
+	if (!j || p->is_swapping)
 		return;
+	partition_path(p, j->copy->dir);
 	j->copy->aborts = aborts_unsaved(p, j->copy->offset, &j->copy->n_aborts);
 	partition_submit(p, &j->job);
 }
@@ -125,6 +126,13 @@ void persist_producers(struct partition *p, int64_t offset)
 	list_push_back(&p->saves, &j->node);
 	if (is_first)
 		begin_save(p);
+}
+
+void persist_resume(struct partition *p)
+{
+	begin_save(p);
+	if (p->state == PARTITION_OPEN && !p->is_dropped)
+		persist_epochs(p);
 }
 
 bool persist_is_busy(const struct partition *p)

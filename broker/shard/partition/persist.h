@@ -18,3 +18,4 @@ void persist_producers(struct partition *, int64_t offset); /* their state just 
  * log. */
 bool persist_is_busy(const struct partition *);
 int64_t persist_busy_at(const struct partition *); /* then: the offset of the first of them */
+void persist_resume(struct partition *); /* starts the writes that waited for p->is_swapping */

@@ -1,9 +1,8 @@
-/* compact_run.c - one round of compaction: slices in jobs, exchanges between them on the shard.
+/* compact_run.c - one round of compaction: slices in jobs, with exchanges between them.
  *
- *   compact_run_start -> slice_work (job) -> slice_done -> ... -> end
- *                          ^  waits for log.cleaner.io.max.bytes.per.second
- *                          |  a segment is ready: exchange -> names_work (job) -> switch_over
- *                          +------------------------------<- names_done <- names_work (job)
+ *   compact_run_start -> prepare_log (loans) -> slice_work (job) -> slice_done -> ... -> end
+ *                                                 ^  waits for log.cleaner.io.max.bytes.per.second
+ *                                                 +- a segment is ready: exchange_run.h
  *
  * The partition stays as long as a round is under way (n_jobs); who wants it otherwise ends the
  * round after the slice that is being worked on. */
@@ -15,6 +14,7 @@
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/tasks/exchange_run.h"
 #include "common/base/log.h"
 
 #define SLICE_BYTES (8 << 20)
@@ -27,7 +27,12 @@ struct compact_run {
 	struct job job;
 	struct timer timer;
 	struct partition *p;
+	struct log_change preparation;
+	enum compact_need need;
+	struct compact_extent extent;
+	int64_t oldest_ms;
 	struct compaction *round;
+	struct exchange_run exchange;
 	struct call *back;
 	bool must_end;
 	bool must_clear;                    /* the old segments of the last exchange */
@@ -40,9 +45,8 @@ static void slice_work(struct job *);
 static void slice_done(struct job *);
 static void go_on(void *run);
 static void exchange(struct compact_run *);
-static void names_work(struct job *);
-static void switch_over(struct job *);
-static void names_done(struct job *);
+static bool is_over(const struct compact_run *);
+static void free_run(struct compact_run *);
 static void end(struct compact_run *);
 static void free_work(struct job *);
 static void free_done(struct job *);
@@ -58,8 +62,9 @@ static bool are_all_in_sync(const struct partition *p)
 	return ip && ip->isr.n == ip->replicas.n;
 }
 
-bool compact_run_start(struct partition *p, struct call *back)
+static void begin_round(struct compact_run *r)
 {
+	struct partition *p = r->p;
 	const struct dynamic_conf *c = &p->shard->dynamic;
 	int64_t threads = i64_max(c->cleaner_threads, 1);
 	struct compact_note *note = compacting_note(p);
@@ -75,35 +80,81 @@ bool compact_run_start(struct partition *p, struct call *back)
 		.map_load =
 			c->cleaner_load >= 0.1 && c->cleaner_load <= 0.95 ? c->cleaner_load : 0.9,
 	};
-	struct compact_run *r;
-	struct compaction *round;
-	enum err e;
 
-	ASSERT(!note->run);
-	if ((e = plog_expect_holes(p->log)) != ERR_OK) { /* before the first one */
-		note_result(p, &(struct compaction){ .state = COMPACTION_FAILED, .err = e });
-		return false;
-	}
 	if (o.may_forget)
 		p->reconcile.tombstones_removed_to = i64_max(
 			p->reconcile.tombstones_removed_to,
 			i64_min(o.bounds.most, plog_segment_base(p->log, plog_end(p->log))));
 	o.producers = producers_of(p, &o.n_producers);
-	if (!(round = compaction_new(p->log, p->shard->env, &o))) {
+	if (!(r->round = compaction_new(p->log, p->shard->env, &o))) {
 		mem_free(o.producers);
 		note->next_ms = env_mono_ms(p->shard->env) + CHANGED_AGAIN_MS;
-		return false;
+		free_run(r);
+		return;
 	}
-	r = mem_alloc(sizeof(*r));
+	note->counts = r->round->counts;
+	begin_slice(r);
+}
+
+/* Most rounds need none, and only wait here until the log is not lent. */
+static bool needs_preparation(struct log_change *c)
+{
+	struct compact_run *r = CONTAINER_OF(c, struct compact_run, preparation);
+
+	r->need = is_over(r) ? COMPACT_NOTHING : compacting_find_need(r->p, &r->extent);
+	return r->need == COMPACT_ROUND ? !plog_was_compacted(r->p->log)
+					: r->need != COMPACT_NOTHING;
+}
+
+static enum err prepare_log(struct log_change *c, struct plog *log)
+{
+	struct compact_run *r = CONTAINER_OF(c, struct compact_run, preparation);
+
+	if (r->need == COMPACT_TIMES)
+		return plog_compact_load_times(log, r->extent.from);
+	if (r->need == COMPACT_OLDEST)
+		return plog_compact_oldest(log, &r->extent, &r->oldest_ms);
+	return plog_expect_holes(log);
+}
+
+static void end_preparation(struct log_change *c, enum err e)
+{
+	struct compact_run *r = CONTAINER_OF(c, struct compact_run, preparation);
+	struct partition *p = r->p;
+
+	if (!e && r->need == COMPACT_OLDEST) {
+		p->compact->oldest_at = r->extent.from;
+		p->compact->oldest_ms = r->oldest_ms;
+	}
+	if (plog_is_shortage(e) && r->need != COMPACT_ROUND)
+		p->compact->next_ms = env_mono_ms(p->shard->env) + CHANGED_AGAIN_MS;
+	else if (e && e != ERR_CLOSED && !p->is_dropped)
+		note_result(p, &(struct compaction){ .state = COMPACTION_FAILED,
+						     .err = e,
+						     .upto = r->extent.from });
+	if (!e)
+		log_change_submit(p, c);
+	else if (e == ERR_CLOSED && r->need == COMPACT_ROUND && !is_over(r))
+		begin_round(r);
+	else
+		free_run(r);
+}
+
+void compact_run_start(struct partition *p, struct call *back)
+{
+	struct compact_note *note = compacting_note(p);
+	struct compact_run *r = mem_alloc(sizeof(*r));
+
+	ASSERT(!note->run);
 	r->p = p;
-	r->round = round;
 	r->back = back;
+	r->preparation = (struct log_change){ .begin = needs_preparation,
+					      .work = prepare_log,
+					      .end = end_preparation };
 	timer_init(&r->timer, go_on, r);
 	note->run = r;
-	note->counts = round->counts;
 	p->n_jobs++;
-	begin_slice(r);
-	return true;
+	log_change_submit(p, &r->preparation);
 }
 
 /* Whoever goes on writing must find its last sequence in the log. */
@@ -203,50 +254,21 @@ static void go_on(void *run)
 
 /* ---- the exchange ---------------------------------------------------------------------------- */
 
-static void exchange(struct compact_run *r)
-{
-	enum err e = plog_exchange_begin(r->p->log, compaction_exchange(r->round));
-
-	if (e == ERR_OK) {
-		submit(r, names_work, switch_over);
-		return;
-	}
-	compaction_exchanged(r->round, e);
-	end(r);
-}
-
-static void names_work(struct job *job)
-{
-	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
-
-	plog_exchange_work(compaction_exchange(r->round));
-}
-
 static bool is_dropped(const void *round, int64_t marker)
 {
 	return compaction_drops_abort(round, marker);
 }
 
-/* Brought to its end whatever else is wanted: half an exchange is no state to leave a log in. */
-static void switch_over(struct job *job)
+static void forget_aborts(struct exchange_run *x)
 {
-	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
-	struct plog_exchange *x = compaction_exchange(r->round);
-	enum err e = plog_exchange_switch(r->p->log, x);
+	struct compact_run *r = CONTAINER_OF(x, struct compact_run, exchange);
 
-	if (e != ERR_OK) {
-		compaction_exchanged(r->round, e);
-		end(r);
-		return;
-	}
-	aborted_forget(&r->p->aborted, x->base, x->end, is_dropped, r->round);
-	submit(r, names_work, names_done);
+	aborted_forget(&r->p->aborted, x->exchange->base, x->exchange->end, is_dropped, r->round);
 }
 
-static void names_done(struct job *job)
+static void end_exchange(struct exchange_run *x, enum err e)
 {
-	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
-	enum err e = plog_exchange_end(r->p->log, compaction_exchange(r->round));
+	struct compact_run *r = CONTAINER_OF(x, struct compact_run, exchange);
 
 	r->must_clear = e == ERR_OK;
 	compaction_exchanged(r->round, e);
@@ -254,6 +276,14 @@ static void names_done(struct job *job)
 		end(r);
 	else
 		go_on(r);
+}
+
+static void exchange(struct compact_run *r)
+{
+	r->exchange = (struct exchange_run){ .exchange = compaction_exchange(r->round),
+					     .switched = forget_aborts,
+					     .done = end_exchange };
+	exchange_run_start(r->p, &r->exchange);
 }
 
 /* ---- the end --------------------------------------------------------------------------------- */
@@ -281,7 +311,11 @@ static void free_work(struct job *job)
 
 static void free_done(struct job *job)
 {
-	struct compact_run *r = CONTAINER_OF(job, struct compact_run, job);
+	free_run(CONTAINER_OF(job, struct compact_run, job));
+}
+
+static void free_run(struct compact_run *r)
+{
 	struct partition *p = r->p;
 	struct call *back = r->back;
 

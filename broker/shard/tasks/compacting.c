@@ -10,12 +10,12 @@
 
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/discard.h"
-#include "broker/shard/partition/flushing.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/tasks/pass.h"
 #include "broker/shard/partition/persist.h"
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/partition/log_change.h"
 #include "common/base/log.h"
 
 #define WORKERS_MAX 64
@@ -25,6 +25,7 @@ struct candidate {
 	double ratio; /* of dirty bytes; 2: wanted; -1: none */
 	struct uuid topic_id;
 	int32_t number;
+	int dir;
 	bool is_waiting; /* a wanted one cannot begin yet */
 };
 struct troubles {
@@ -35,7 +36,8 @@ struct worker {
 	struct call call;
 	struct compacting *c;
 	bool is_busy;
-	int at; /* shard being asked */
+	bool is_running; /* a round of `best` */
+	int at;          /* shard being asked */
 	struct candidate found, best;
 	struct troubles troubles; /* of the shards asked so far */
 };
@@ -110,15 +112,23 @@ static void on_timer(void *arg)
 	begin(c);
 }
 
+static bool is_hung(const struct worker *w)
+{
+	return w->is_running && dirs_is_stalled(w->c->broker->dirs, w->best.dir);
+}
+
 static void begin(struct compacting *c)
 {
-	int64_t threads = c->broker->shards[0]->dynamic.cleaner_threads;
+	int64_t n_free = c->broker->shards[0]->dynamic.cleaner_threads;
 
-	for (int i = 0; i < WORKERS_MAX && i < threads && !c->is_stopping; i++) {
+	for (int i = 0; i < WORKERS_MAX; i++)
+		n_free -= c->worker[i].is_busy && !is_hung(&c->worker[i]);
+	for (int i = 0; i < WORKERS_MAX && n_free > 0 && !c->is_stopping; i++) {
 		struct worker *w = &c->worker[i];
 
 		if (w->is_busy)
 			continue;
+		n_free--;
 		w->is_busy = true;
 		w->best = (struct candidate){ .ratio = -1 };
 		w->troubles.n = 0;
@@ -156,6 +166,7 @@ static void looked(struct call *call)
 		if (is_waiting && !c->is_stopping)
 			rest(c, WANTED_AGAIN_MS);
 	} else {
+		w->is_running = true;
 		w->call.to = broker_shard(c->broker, w->best.topic_id, w->best.number);
 		w->call.work = run_work;
 		w->call.done = ran;
@@ -167,7 +178,7 @@ static void ran(struct call *call)
 {
 	struct worker *w = CONTAINER_OF(call, struct worker, call);
 
-	w->is_busy = false;
+	w->is_busy = w->is_running = false;
 	begin(w->c);
 }
 
@@ -227,9 +238,10 @@ static void run_work(struct call *call)
 	struct worker *w = CONTAINER_OF(call, struct worker, call);
 	struct partition *p = partition_find(call->to, w->best.topic_id, w->best.number);
 
-	if (!p || call->to->is_stopping || !is_idle(p, env_mono_ms(call->to->env)) ||
-	    !compact_run_start(p, call))
+	if (!p || call->to->is_stopping || !is_idle(p, env_mono_ms(call->to->env)))
 		call_return(call);
+	else
+		compact_run_start(p, call);
 }
 
 /* A round depends on the clock three times: for min.compaction.lag.ms, for the tombstones that it
@@ -257,7 +269,28 @@ static bool is_dirty_enough(struct partition *p, const struct compact_extent *ex
  * recovery point does not tell: its records may have been on the device before its indexes. */
 static bool is_half_closed(const struct partition *p)
 {
-	return plog_is_closing(p->log, p->compact->end_then);
+	return p->compact->is_rolling || plog_is_lent(p->log) ||
+	       plog_is_closing(p->log, p->compact->end_then);
+}
+
+static bool knows_oldest(const struct partition *p, const struct compact_extent *extent)
+{
+	return p->compact && p->compact->oldest_at == extent->from;
+}
+
+enum compact_need compacting_find_need(struct partition *p, struct compact_extent *extent)
+{
+	enum err e = compacting_extent(p, extent);
+
+	if (extent->dirty_bytes == 0 || !p->conf.is_compacted || !may_compact(p))
+		return COMPACT_NOTHING;
+	if (e == ERR_PENDING)
+		return COMPACT_TIMES;
+	if ((p->compact && p->compact->is_wanted) || is_dirty_enough(p, extent))
+		return COMPACT_ROUND;
+	if (p->conf.max_compaction_lag_ms < INT64_MAX && !knows_oldest(p, extent))
+		return COMPACT_OLDEST;
+	return COMPACT_NOTHING;
 }
 
 static void look_at(struct partition *p, struct candidate *best)
@@ -266,19 +299,21 @@ static void look_at(struct partition *p, struct candidate *best)
 	struct compact_extent extent;
 	double ratio;
 
-	if (!is_idle(p, env_mono_ms(p->shard->env)) || compacting_extent(p, &extent))
+	if (!is_idle(p, env_mono_ms(p->shard->env)))
 		return;
-	if (extent.dirty_bytes == 0 || (is_wanted && is_half_closed(p))) {
-		if (is_wanted)
-			p->compact->is_wanted = is_half_closed(p);
-		best->is_waiting |= is_wanted && p->compact->is_wanted;
+	if (dirs_is_stalled(p->shard->broker->dirs, p->dir) || (is_wanted && is_half_closed(p))) {
+		best->is_waiting |= is_wanted;
 		return;
 	}
-	if (!is_wanted && !is_dirty_enough(p, &extent))
+	if (compacting_find_need(p, &extent) == COMPACT_NOTHING) {
+		if (is_wanted)
+			p->compact->is_wanted = false;
 		return;
+	}
 	ratio = is_wanted ? 2 : compact_ratio(&extent);
 	if (ratio > best->ratio && has_room(p, &extent))
-		*best = (struct candidate){ ratio, p->topic_id, p->number, best->is_waiting };
+		*best = (struct candidate){ ratio, p->topic_id, p->number, p->dir,
+					    best->is_waiting };
 }
 
 enum err compacting_extent(struct partition *p, struct compact_extent *out)
@@ -293,12 +328,15 @@ enum err compacting_extent(struct partition *p, struct compact_extent *out)
 
 static bool is_overdue(struct partition *p, const struct compact_extent *extent)
 {
-	int64_t lag_ms = p->conf.max_compaction_lag_ms, oldest_ms;
+	return knows_oldest(p, extent) &&
+	       env_wall_ms(p->shard->env) - p->compact->oldest_ms > p->conf.max_compaction_lag_ms;
+}
 
-	if (lag_ms == INT64_MAX)
-		return false;
-	oldest_ms = plog_compact_oldest(p->log, extent);
-	return oldest_ms != INT64_MAX && env_wall_ms(p->shard->env) - oldest_ms > lag_ms;
+void compacting_note_truncation(struct partition *p, int64_t offset)
+{
+	(void)offset;
+	if (p->compact)
+		p->compact->oldest_at = -1;
 }
 
 /* The new segment lies beside the old ones for a while: that may not be what fills the disk. */
@@ -329,35 +367,67 @@ struct compact_note *compacting_note(struct partition *p)
 {
 	if (!p->compact) {
 		p->compact = mem_alloc(sizeof(*p->compact));
-		p->compact->bytes_then = -1;
+		p->compact->bytes_then = p->compact->oldest_at = -1;
 	}
 	return p->compact;
 }
 
-/* What nobody writes to any more would never be closed by itself. */
-enum err compacting_want(struct partition *p)
+struct requested_roll {
+	struct log_change change;
+	int64_t offset;
+};
+
+static void note_request(struct partition *p, enum err e)
 {
 	struct compact_note *n = compacting_note(p);
-	int64_t offset;
-	enum err e = plog_end_segment(p->log, &offset);
 
-	if (partition_note_full(p, e))
-		return e;
-	if (e) {
-		partition_fail(p, e);
-		return e;
-	}
-	if (offset >= 0)
-		persist_producers(p, offset);
-	flushing_due(p);
-	n->is_wanted = true;
+	n->is_wanted = e == ERR_OK;
 	n->next_ms = 0;
-	n->err = ERR_OK;
+	n->err = e;
 	n->bytes_then = plog_bytes(p->log);
 	n->end_then = plog_end(p->log);
 	n->records_gone = 0;
+}
+
+static enum err roll_log(struct log_change *c, struct plog *log)
+{
+	return plog_end_segment(log, &CONTAINER_OF(c, struct requested_roll, change)->offset);
+}
+
+static void end_roll(struct log_change *c, enum err e)
+{
+	struct requested_roll *roll = CONTAINER_OF(c, struct requested_roll, change);
+	struct partition *p = c->p;
+	bool has_rolled = !e && roll->offset >= 0;
+
+	mem_free(roll);
+	p->compact->is_rolling = false;
+	if (e == ERR_CLOSED || p->is_dropped || p->state != PARTITION_OPEN)
+		return;
+	if (e && !partition_note_full(p, e)) {
+		partition_fail(p, e);
+		return;
+	}
+	if (has_rolled && p->doubts_producers)
+		p->lacks_producers = true;
+	else if (has_rolled)
+		persist_producers(p, plog_end(p->log));
+	note_request(p, e);
 	kick(p->shard->broker);
-	return ERR_OK;
+}
+
+/* The last segment of an idle log would never be closed by itself. */
+void compacting_want(struct partition *p)
+{
+	struct requested_roll *roll;
+
+	note_request(p, ERR_OK);
+	if (p->compact->is_rolling)
+		return;
+	p->compact->is_rolling = true;
+	roll = mem_alloc(sizeof(*roll));
+	roll->change = (struct log_change){ .work = roll_log, .end = end_roll };
+	log_change_submit(p, &roll->change);
 }
 
 bool compacting_trouble(const struct partition *p, char *why, size_t cap)

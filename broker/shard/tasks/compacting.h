@@ -5,7 +5,7 @@
  * own shard, in jobs: log.cleaner.threads of them at a time, each with its part of the memory.
  * When none is dirty enough it looks again after log.cleaner.backoff.ms.  A partition that cannot
  * be compacted is named, passed over, and tried again later.  Every broker compacts its own
- * replicas. */
+ * replicas.  A round that hangs in a stalled log directory does not count against the limit. */
 #pragma once
 #include "broker/log/compact/compact.h"
 #include "broker/shard/base/call.h"
@@ -18,6 +18,8 @@ struct partition;
 struct compact_note {
 	struct compact_run *run; /* NULL: not at work */
 	bool is_wanted;          /* somebody asked: dirty enough or not */
+	bool is_rolling;         /* for that request */
+	int64_t oldest_at, oldest_ms; /* the first dirty offset and its time; -1: not read */
 	int64_t bytes_then, end_then; /* of the log; bytes -1: this process was never asked */
 	int64_t records_gone;    /* since then */
 	int64_t ended_ms;        /* of the last round, wall clock; 0: none */
@@ -36,13 +38,21 @@ void compacting_free(struct compacting *);
 void compacting_start(struct compacting *);
 void compacting_stop(struct compacting *);
 /* At once, whatever is dirty; its last segment is closed for it.  On the partition's shard. */
-must_check enum err compacting_want(struct partition *);
+void compacting_want(struct partition *);
+void compacting_note_truncation(struct partition *, int64_t offset);
 
 /* On shard 0: how many partitions cannot be compacted, and one of them with the reason. */
 int32_t compacting_troubles(const struct compacting *, char *first, size_t cap);
 
 /* What plog_compact_look says of a partition, by its settings and in its present state. */
 must_check enum err compacting_extent(struct partition *, struct compact_extent *);
+enum compact_need {
+	COMPACT_NOTHING,
+	COMPACT_TIMES,  /* min.compaction.lag.ms cannot be applied before plog_compact_load_times */
+	COMPACT_OLDEST, /* nor max.compaction.lag.ms before plog_compact_oldest */
+	COMPACT_ROUND,
+};
+enum compact_need compacting_find_need(struct partition *, struct compact_extent *);
 /* When its next round may begin, in ms from now; -1: it is not dirty enough. */
 int64_t compacting_next_ms(struct partition *, const struct compact_extent *);
 struct compact_note *compacting_note(struct partition *);
@@ -51,7 +61,6 @@ bool compacting_trouble(const struct partition *, char *why, size_t cap);
 
 /* ---- one round, on the partition's shard (compact_run.c) ------------------------------------- */
 
-/* False: it cannot begin and is passed over for a while; no call comes back. */
-bool compact_run_start(struct partition *, struct call *back);
+void compact_run_start(struct partition *, struct call *back); /* returns the call at its end */
 void compact_run_stop(struct partition *); /* the process ends; or the log is wanted otherwise */
 void compact_run_free(struct partition *);

@@ -13,15 +13,14 @@
 #include "broker/shard/tasks/retention.h"
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/tasks/file_checks.h"
 #include "common/base/log.h"
 
 #define CARE_MS 1000
 #define CHANGES_MIN 1000
 #define SHRINK_MS 10000
 #define FREED_BYTES_MIN (1 << 20)
-#define LOOK_TURNS 5  /* seconds */
-#define LOOKS_MAX 100 /* at idle partitions, a turn */
-#define FEW 256       /* partitions */
+#define FEW 256 /* partitions */
 #define ASLEEP_MS 10000
 #define RETENTION_FIRST_MS 30000
 #define FILES_SHARD_MAX (1 << 20)
@@ -73,6 +72,8 @@ static void care(struct partition *p, void *arg)
 	const struct shard *s = p->shard;
 
 	(void)arg;
+	if (p->is_swapping)
+		return;
 	if (p->state == PARTITION_OPEN && copy_state_has_order(p))
 		partition_assign(p->shard, image_topic_by_id(s->image, p->topic_id), p->number);
 	if (p->state != PARTITION_OPEN)
@@ -128,6 +129,7 @@ static void on_care_timer(void *arg)
 		timer_after_ms(s->env, &s->care_timer, 1);
 		return;
 	}
+	file_checks_submit(s);
 	scrubbing_begin(s);
 	removal_hurry(s);
 	timer_after_ms(s->env, &s->care_timer, CARE_MS);
@@ -179,36 +181,13 @@ static void give_up(struct broker *b)
 	failed(b->failed_arg);
 }
 
-/* False: they are gone, and it is offline.  Appends to a file that was removed succeed: so what was
- * written to is looked for every second, the rest in turns. */
-static bool look_for_files(struct partition *p)
-{
-	const struct shard *s = p->shard;
-	uint32_t turns = s->partitions.n / LOOKS_MAX;
-
-	turns = turns > LOOK_TURNS ? turns : LOOK_TURNS;
-	if (p->seen_end == plog_end(p->log) && (s->care_turn + (uint32_t)p->number) % turns != 0)
-		return true;
-	p->seen_end = plog_end(p->log);
-	if (plog_is_there(p->log))
-		return true;
-	log_error(
-		"partition",
-		"the partition's files are gone: were they moved or removed? The replica is "
-		"offline until the broker is restarted, and is then fetched again from the leader",
-		F_Z("partition", p->dir_name));
-	partition_fail(p, ERR_IO);
-	return false;
-}
-
 static void look_after(struct partition *p, bool retain)
 {
 	if (atomic_load(&p->shard->broker->dirs->v[p->dir].offline)) {
 		partition_fail(p, ERR_IO); /* a neighbour in its directory met the failure */
 		return;
 	}
-	if (!look_for_files(p))
-		return;
+	file_checks_add(p);
 	if (!plog_sleeps(p->log))
 		flushing_due(p);
 	retention_look(p, retain);

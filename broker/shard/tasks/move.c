@@ -1,8 +1,8 @@
 /* move.c - the steps of a move; everything but jobs runs on the partition's shard.
  *
- *   pump   as long as the future log is behind: the next piece, small ones at once, large ones and
- *          cold ones by a job; paced by replica.alter.log.dirs.io.max.bytes.per.second
- *   swap   caught up, flushed, and no job on the present log: see move_swap.c
+ *   pump   chooses the next job; chunks are paced by replica.alter.log.dirs.io.max.bytes.per.second
+ *   swap   nearly caught up, flushed, and no job on the present log: holds that log, pumps the
+ *          rest, and renames the directories (move_swap.c)
  *
  * Without a free file descriptor the step that wanted one is done again a little later. */
 #include "broker/shard/tasks/move_priv.h"
@@ -10,44 +10,28 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
-#include "broker/log/log.h"
-#include "broker/log/format/partition_meta.h"
-#include "broker/log/format/producer_file.h"
-#include "broker/log/format/txn_index.h"
+#include "broker/log/holes.h"
 #include "broker/shard/balance/copy_pacing.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/flushing.h"
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/partition/partition_rebuild.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
 
-#define PIECE_BYTES (1 << 20)
-#define INLINE_BYTES (128 << 10) /* surely in the page cache: it was written a moment ago */
-#define INLINE_MAX 8             /* pieces in one turn of the shard */
+#define CHUNK_BYTES (1 << 20)
+#define SWAP_BYTES CHUNK_BYTES /* the most that is copied while appends wait */
+#define PENDING_AGAIN_MS 1
 #define AGAIN_MS 5
+#define WAITS_PER_FLUSH 20
 #define WAIT_MS_MAX 500
 #define SHORT_AGAIN_MS 500
-#define BATCHES_MAX 64
 
 static struct move *move_new(struct partition *, int dir, const char *name);
 static void move_free(struct move *);
-static void submit(struct move *, void (*work)(struct job *), void (*done)(struct job *));
-static void put_off(struct move *);
-static void open_work(struct job *);
-static void note_last(void *arg, const struct batch *);
-static void open_done(struct job *);
-static bool is_of_now(const struct move *);
 static void on_timer(void *arg);
 static void pump(struct move *);
-static enum err fit(struct move *);
-static enum err next_piece(struct move *, bool *wait);
-static void read_work(struct job *);
-static void read_done(struct job *);
-static enum err append(struct move *);
-static void caught_up(struct move *);
-static void flush_work(struct job *);
-static void flush_done(struct job *);
 
 static void request_move(struct partition *p, int dir, bool is_paced)
 {
@@ -59,9 +43,9 @@ static void request_move(struct partition *p, int dir, bool is_paced)
 	}
 	if (m && m->dir == dir && !m->is_ending)
 		return;
-	if (m) {
-		m->next_dir = dir;
-		move_end(p);
+	move_end(p);
+	if (p->move) {
+		p->move->next_dir = dir;
 		return;
 	}
 	if (dir == p->dir)
@@ -72,8 +56,8 @@ static void request_move(struct partition *p, int dir, bool is_paced)
 	m->is_new = true;
 	m->is_paced = is_paced;
 	log_info("move", "log directory move started", F_Z("partition", p->dir_name),
-		 F_Z("to", m->path));
-	submit(m, open_work, open_done);
+		 F_Z("to", m->future.path));
+	pump(m);
 }
 
 void move_request(struct partition *p, int dir)
@@ -109,30 +93,35 @@ void move_resume(struct partition *p)
 	m->is_resumed = true;
 	m->cut = dirs_are_unsure(dirs) ? 0 : plog_end(p->log);
 	log_info("move", "log directory move resumed after a restart",
-		 F_Z("partition", p->dir_name), F_Z("to", m->path));
-	submit(m, open_work, open_done);
+		 F_Z("partition", p->dir_name), F_Z("to", m->future.path));
+	pump(m);
+}
+
+static void discard_copy(struct move *m)
+{
+	removal_of_future(m->shard, m->dir, m->name);
+	move_free(m);
 }
 
 void move_end(struct partition *p)
 {
 	struct move *m = p->move;
-	bool is_paced;
-	int next;
 
 	if (!m)
 		return;
-	m->is_ending = true;
-	timer_clear(p->shard->env, &m->timer);
-	if (m->is_busy)
-		return; /* job_back comes here again */
-	next = m->next_dir;
-	is_paced = m->is_paced;
-	removal_of_future(p->shard, m->dir, m->name);
+	if (m->has_swap) {
+		m->is_ending = true;
+		return;
+	}
 	log_info("move", "log directory move aborted before completion",
 		 F_Z("partition", p->dir_name));
-	move_free(m);
-	if (next >= 0 && p->state == PARTITION_OPEN && !p->is_dropped)
-		request_move(p, next, is_paced);
+	timer_clear(p->shard->env, &m->timer);
+	p->move = NULL;
+	m->p = NULL;
+	if (m->is_next && p->state == PARTITION_OPEN && !p->is_dropped)
+		flushing_due(p); /* flushes had waited for the swap */
+	if (!m->is_busy)
+		discard_copy(m);
 }
 
 void move_stop(struct partition *p)
@@ -147,8 +136,9 @@ void move_close(struct partition *p)
 
 	if (!m)
 		return;
-	if (m->log && !m->is_busy && plog_close(m->log) == ERR_OK)
-		m->log = NULL;
+	if (m->future.log)
+		(void)!plog_close(m->future.log); /* the next start scans it in any case */
+	m->future.log = NULL;
 	move_free(m);
 }
 
@@ -158,20 +148,13 @@ void move_truncated(struct partition *p, int64_t offset)
 		p->move->cut = i64_min(p->move->cut, offset);
 }
 
-void move_refresh_conf(struct partition *p, const struct plog_config *c)
-{
-	if (p->move && p->move->log)
-		plog_set_config(p->move->log, c);
-}
-
 struct move_state move_state_of(const struct partition *p)
 {
 	const struct move *m = p->move;
 
-	if (!m || !m->log || m->is_ending)
+	if (!m || m->end < 0 || m->is_ending)
 		return (struct move_state){ .dir = -1 };
-	return (struct move_state){ m->dir, plog_bytes(m->log),
-				    i64_max(0, plog_end(p->log) - plog_end(m->log)) };
+	return (struct move_state){ m->dir, m->bytes, i64_max(0, plog_end(p->log) - m->end) };
 }
 
 static struct move *move_new(struct partition *p, int dir, const char *name)
@@ -182,9 +165,13 @@ static struct move *move_new(struct partition *p, int dir, const char *name)
 	m->dir = dir;
 	m->next_dir = -1;
 	m->cut = INT64_MAX;
-	m->last_offset = m->producers = -1;
+	m->end = -1;
+	m->shard = p->shard;
+	m->future.env = p->shard->env;
+	m->future.topic_id = p->topic_id;
 	snprintf(m->name, sizeof(m->name), "%s", name);
-	snprintf(m->path, sizeof(m->path), "%s/%s", p->shard->broker->dirs->v[dir].path, name);
+	snprintf(m->future.path, sizeof(m->future.path), "%s/%s",
+		 p->shard->broker->dirs->v[dir].path, name);
 	timer_init(&m->timer, on_timer, m);
 	p->move = m;
 	p->disk_backlog = (struct copy_backlog){ 0 };
@@ -193,55 +180,67 @@ static struct move *move_new(struct partition *p, int dir, const char *name)
 
 static void move_free(struct move *m)
 {
-	m->p->move = NULL;
-	if (m->log)
-		plog_drop(m->log);
-	file_put(m->read.file);
-	mem_free(m->bytes);
+	if (m->p)
+		m->p->move = NULL;
+	if (m->future.log)
+		plog_drop(m->future.log);
+	mem_free(m->chunk.bytes);
 	mem_free(m);
 }
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
 
-static void submit(struct move *m, void (*work)(struct job *), void (*done)(struct job *))
+static bool holds_log(const struct move *m)
+{
+	return m->swap.log != NULL;
+}
+
+static void run_job(struct job *job)
+{
+	struct move *m = CONTAINER_OF(job, struct move, job);
+
+	m->err = m->work(m);
+}
+
+static void finish_job(struct job *job)
+{
+	struct move *m = CONTAINER_OF(job, struct move, job);
+
+	m->is_busy = false;
+	if (m->future.log) {
+		m->bytes = plog_bytes(m->future.log);
+		m->end = plog_end(m->future.log);
+	}
+	if (m->p)
+		m->done(m, m->err);
+	else
+		discard_copy(m);
+}
+
+void move_submit(struct move *m, int dir, enum job_priority priority,
+		 enum err (*work)(struct move *), void (*done)(struct move *, enum err))
 {
 	ASSERT(!m->is_busy);
 	m->is_busy = true;
-	m->err = ERR_OK;
-	m->job = (struct job){ .work = work, .done = done };
-	m->p->n_jobs++;
-	partition_submit(m->p, &m->job);
+	m->work = work;
+	m->done = done;
+	m->future.has_holes = plog_was_compacted(m->p->log);
+	m->future.config = partition_log_config(m->p);
+	if (m->future.log)
+		plog_set_config(m->future.log, &m->future.config);
+	m->job = (struct job){ .disk = dirs_get_disk(dir),
+			       .priority = holds_log(m) ? JOB_URGENT : priority,
+			       .bytes = m->chunk.span.n,
+			       .work = run_job,
+			       .done = finish_job };
+	env_submit(m->shard->env, &m->job);
 }
 
-/* False: the move is over, and with it perhaps the partition. */
-static bool job_back(struct move *m)
+static void retry_after(struct move *m, int64_t ms)
 {
-	struct partition *p = m->p;
-	bool goes_on = !m->is_ending && !p->is_dropped && p->state == PARTITION_OPEN &&
-		       !p->shard->is_stopping;
-
-	m->is_busy = false;
-	if (!goes_on && !p->shard->is_stopping)
-		move_end(p);
-	partition_job_back(p);
-	return goes_on;
-}
-
-/* The directory that is moved to cannot be written, or the replica's own cannot be read: either
- * way the replica stays where it is. */
-static void fail(struct move *m, const char *what, enum err e)
-{
-	struct partition *p = m->p;
-
-	if (e == ERR_NOFILES || e == ERR_PENDING || (m->log && plog_ran_out(m->log))) {
-		put_off(m);
-		return;
-	}
-	log_error("move", what, F_Z("partition", p->dir_name), F_Z("path", m->path),
-		  F_Z("error", err_text(e)));
-	if (e == ERR_NOSPACE)
-		dirs_fill(p->shard->broker->dirs, m->dir);
-	move_end(p);
+	ASSERT(!m->has_swap);
+	if (!m->shard->is_stopping)
+		timer_after_ms(m->shard->env, &m->timer, ms);
 }
 
 /* A copy that was left half cut is opened anew, as after a kill: it still has to be cut. */
@@ -251,65 +250,48 @@ static void put_off(struct move *m)
 		log_warn("move",
 			 "the log directory move waits for a free file descriptor: raise "
 			 "LimitNOFILE",
-			 F_Z("partition", m->p->dir_name), F_Z("to", m->path));
+			 F_Z("partition", m->p->dir_name), F_Z("to", m->future.path));
 	m->is_short = true;
-	if (m->log && plog_failed(m->log)) {
-		plog_drop(m->log);
-		m->log = NULL;
+	if (m->future.log && plog_failed(m->future.log)) {
+		plog_drop(m->future.log);
+		m->future.log = NULL;
 		m->is_flushed = false;
 	}
-	timer_after_ms(m->p->shard->env, &m->timer, SHORT_AGAIN_MS);
+	retry_after(m, SHORT_AGAIN_MS);
 }
 
-static void open_work(struct job *job)
+/* The target cannot be written, or the source cannot be read: the replica stays where it is. */
+static void fail(struct move *m, const char *what, enum err e)
 {
-	struct move *m = CONTAINER_OF(job, struct move, job);
-	struct plog_options o = {
-		.dir = m->path, .config = partition_log_config(m->p), .replay = note_last, .arg = m
-	};
-	struct plog_recovery found;
-	struct uuid id;
-
-	m->last_offset = -1;
-	if (!dirs_check(m->p->shard->broker->dirs, m->dir)) {
-		m->err = ERR_IO;
-		return;
-	}
-	if (m->is_new && ((m->err = job->home->files->mkdir(job->home, m->path)) ||
-			  (m->err = partition_meta_write(job->home, m->path, m->p->topic_id))))
-		return;
-	if ((m->err = partition_meta_read(job->home, m->path, &id)))
-		return;
-	m->err = uuid_eq(id, m->p->topic_id) ? plog_open(job->home, &o, &m->log, &found)
-					     : ERR_EXISTS;
-}
-
-static void note_last(void *arg, const struct batch *b)
-{
-	struct move *m = arg;
-
-	m->last_epoch = b->leader_epoch;
-	m->last_offset = batch_last_offset(b);
-}
-
-static void open_done(struct job *job)
-{
-	struct move *m = CONTAINER_OF(job, struct move, job);
-
-	if (!job_back(m))
-		return;
-	/* Left by an earlier topic of this name, or by a kill while it was made. */
-	if (!m->is_new && (m->err == ERR_EXISTS || m->err == ERR_NOT_FOUND)) {
+	if (holds_log(m)) {
+		log_change_release(&m->swap, e);
+	} else if (e == ERR_PENDING) {
+		retry_after(m, PENDING_AGAIN_MS);
+	} else if (e == ERR_NOFILES || (m->future.log && plog_ran_out(m->future.log))) {
+		put_off(m);
+	} else {
+		log_error("move", what, F_Z("partition", m->p->dir_name),
+			  F_Z("path", m->future.path), F_Z("error", err_text(e)));
+		if (e == ERR_NOSPACE)
+			dirs_fill(m->shard->broker->dirs, m->dir);
 		move_end(m->p);
-		return;
 	}
-	if (m->err) {
-		fail(m, "the destination directory cannot be opened", m->err);
-		return;
-	}
-	if (!is_of_now(m))
-		m->cut = 0;
-	pump(m);
+}
+
+static void end_step(struct move *m, enum err e)
+{
+	if (e)
+		fail(m, "the log cannot be copied", e);
+	else
+		pump(m);
+}
+
+/* ---- opening and truncating ------------------------------------------------------------------ */
+
+static enum err open_copy(struct move *m)
+{
+	return dirs_check(m->shard->broker->dirs, m->dir) ? future_log_open(&m->future, m->is_new)
+							  : ERR_IO;
 }
 
 /* The process may have ended between a truncation of the replica's log and that of the copy.  An
@@ -319,15 +301,286 @@ static bool is_of_now(const struct move *m)
 {
 	const struct partition *p = m->p;
 
-	if (plog_start(m->log) > plog_start(p->log)) {
+	if (plog_start(m->future.log) > plog_start(p->log)) {
 		MARK(copy_lacks_its_beginning);
 		return false;
 	}
-	return m->last_offset < 0 || (m->last_offset < plog_end(p->log) &&
-				      epoch_cache_at(&p->epochs, m->last_offset) == m->last_epoch);
+	return m->future.last_offset < 0 ||
+	       (m->future.last_offset < plog_end(p->log) &&
+		epoch_cache_at(&p->epochs, m->future.last_offset) == m->future.last_epoch);
 }
 
-/* ---- copying --------------------------------------------------------------------------------- */
+static void end_open(struct move *m, enum err e)
+{
+	/* Left by an earlier topic of this name, or by a kill while it was made. */
+	if (!m->is_new && (e == ERR_EXISTS || e == ERR_NOT_FOUND)) {
+		move_end(m->p);
+		return;
+	}
+	if (e) {
+		fail(m, "the destination directory cannot be opened", e);
+		return;
+	}
+	if (!is_of_now(m))
+		m->cut = 0;
+	pump(m);
+}
+
+static enum err truncate_copy(struct move *m)
+{
+	return future_log_truncate(&m->future, m->fit_to);
+}
+
+static enum err restart_copy(struct move *m)
+{
+	return future_log_restart(&m->future, m->fit_to);
+}
+
+static void end_fit(struct move *m, enum err e)
+{
+	if (e)
+		m->cut = m->work == restart_copy ? 0 : i64_min(m->cut, m->fit_to);
+	end_step(m, e);
+}
+
+/* Follows the truncations and the start of the replica's log.  False: the copy fits already. */
+static bool submit_fit(struct move *m)
+{
+	int64_t start = plog_start(m->p->log), cut = i64_min(m->cut, plog_end(m->p->log));
+	bool is_empty = m->end == start && plog_start(m->future.log) == start;
+	bool is_void = m->end < start || cut <= plog_start(m->future.log);
+	bool fits = is_void ? is_empty && m->cut == INT64_MAX : cut >= m->end;
+
+	m->cut = INT64_MAX;
+	if (fits)
+		return false;
+	m->is_flushed = m->is_caught_up = false;
+	m->fit_to = is_void ? start : cut;
+	move_submit(m, m->dir, JOB_READ, is_void ? restart_copy : truncate_copy, end_fit);
+	return true;
+}
+
+/* ---- copying ---------------------------------------------------------------------------------
+ * In the queue of reads, which is bounded in bytes.  With the CPU priority of background jobs, a
+ * move on a busy broker would never catch up. */
+
+static enum err find_chunk(struct move_chunk *c, struct plog *log)
+{
+	enum err e = plog_read(log, c->from, plog_end(log), c->max_bytes, true, &c->span);
+
+	return !e && c->span.n == 0 ? ERR_PENDING : e;
+}
+
+static enum err read_chunk(struct move *m)
+{
+	struct move_chunk *c = &m->chunk;
+	enum err e = holds_log(m) ? find_chunk(c, m->swap.log) : ERR_OK;
+
+	c->n = 0;
+	if (e)
+		return e;
+	if ((size_t)c->span.n > c->cap) {
+		c->cap = (size_t)i64_max(c->span.n, CHUNK_BYTES);
+		c->bytes = mem_grow(c->bytes, c->cap);
+	}
+	e = c->span.file->ops->read(c->span.file, c->bytes, (size_t)c->span.n, c->span.at, &c->n);
+	file_put(c->span.file);
+	return !e && c->n < (size_t)c->span.n ? ERR_CORRUPT : e;
+}
+
+/* An error may come from a truncation that is not reported yet, so submit_append judges it. */
+static void end_read(struct move *m, enum err e)
+{
+	(void)e;
+	m->has_chunk = true;
+	throttle_take(&m->shard->broker->dirs_throttle, m->shard->dynamic.dirs_throttle,
+		      env_mono_us(m->shard->env), (int64_t)m->chunk.n);
+	pump(m);
+}
+
+/* Returns how long the chunk must wait. */
+static int64_t pace_chunk(struct move *m)
+{
+	struct shard *s = m->shard;
+	int64_t rate = s->dynamic.dirs_throttle, backlog = plog_end(m->p->log) - m->end;
+	int64_t wait_us = throttle_wait_us(&s->broker->dirs_throttle, rate, env_mono_us(s->env));
+	int32_t bytes = throttle_piece(rate, CHUNK_BYTES);
+
+	if (m->is_paced) {
+		wait_us = i64_max(wait_us,
+				  copy_pacing_get_wait_us(m->p, COPY_BETWEEN_DISKS, backlog));
+		bytes = copy_pacing_limit_piece(m->p, bytes);
+	}
+	m->chunk.max_bytes = bytes;
+	return wait_us;
+}
+
+static void submit_read(struct move *m)
+{
+	m->chunk.from = m->end;
+	m->chunk.max_bytes = CHUNK_BYTES;
+	if (!holds_log(m)) {
+		int64_t wait_us = pace_chunk(m);
+		enum err e;
+
+		if (wait_us > 0) { /* in steps, because the rate may change */
+			retry_after(m, i64_min(wait_us / 1000 + 1, WAIT_MS_MAX));
+			return;
+		}
+		if ((e = find_chunk(&m->chunk, m->p->log))) {
+			fail(m, "the log cannot be copied", e);
+			return;
+		}
+		m->is_caught_up = m->chunk.span.next_offset == plog_end(m->p->log);
+	}
+	move_submit(m, m->p->dir, JOB_READ, read_chunk, end_read);
+}
+
+static enum err append_chunk(struct move *m)
+{
+	return future_log_append(&m->future, m->chunk.bytes, m->chunk.n, m->chunk.now_ms);
+}
+
+static void end_append(struct move *m, enum err e)
+{
+	m->is_short &= e != ERR_OK;
+	m->is_caught_up &= e == ERR_OK;
+	if (m->is_paced)
+		copy_pacing_charge(m->p, COPY_BETWEEN_DISKS,
+				   i64_max(plog_end(m->p->log) - m->end, 0), m->end - m->chunk.from,
+				   (int64_t)m->chunk.n);
+	end_step(m, e);
+}
+
+/* False: there is no chunk, or a truncation has made it worthless. */
+static bool submit_append(struct move *m)
+{
+	bool is_valid = m->has_chunk && m->cut == INT64_MAX;
+
+	m->has_chunk = false;
+	if (!is_valid)
+		return false;
+	m->chunk.now_ms = env_wall_ms(m->shard->env);
+	if (m->err)
+		fail(m, "the log cannot be copied", m->err);
+	else
+		move_submit(m, m->dir, JOB_READ, append_chunk, end_append);
+	return true;
+}
+
+/* ---- the end --------------------------------------------------------------------------------- */
+
+/* Before the swap, so that its own flush has little to write. */
+static enum err flush_copy(struct move *m)
+{
+	return future_log_flush(&m->future);
+}
+
+static void end_flush(struct move *m, enum err e)
+{
+	m->is_flushed = e == ERR_OK;
+	m->is_caught_up = false;
+	if (e)
+		fail(m, "the copy cannot be flushed", e);
+	else
+		pump(m);
+}
+
+static bool is_stalled(const struct move *m)
+{
+	const struct dirs *dirs = m->shard->broker->dirs;
+
+	return dirs_is_stalled(dirs, m->dir) || dirs_is_stalled(dirs, m->p->dir);
+}
+
+static bool is_ready_to_swap(const struct move *m)
+{
+	int64_t end = plog_end(m->p->log);
+
+	return m->end == end ||
+	       (m->is_caught_up && plog_bytes_between(m->p->log, m->end, end) <= SWAP_BYTES);
+}
+
+/* Any other job of the partition may use the old log or its path. */
+static bool may_swap(struct log_change *c)
+{
+	return c->p->n_jobs == 1;
+}
+
+static void begin_swap(struct log_change *c)
+{
+	c->p->is_swapping = true;
+	pump(CONTAINER_OF(c, struct move, swap));
+}
+
+static void end_swap(struct log_change *c, enum err e)
+{
+	struct move *m = CONTAINER_OF(c, struct move, swap);
+	struct partition *p = m->p;
+	bool is_paced = m->is_paced;
+	int next = m->next_dir;
+
+	m->is_next = false;
+	if (p->is_swapping)
+		move_swap_finish(m);
+	m->has_swap = false;
+	if (m->is_published)
+		move_free(m);
+	else if (m->is_ending)
+		move_end(p);
+	else if (e == ERR_CLOSED || e == ERR_PENDING || e == ERR_LOCKED)
+		retry_after(m, e == ERR_CLOSED ? AGAIN_MS : SHORT_AGAIN_MS);
+	else
+		fail(m, "the copy cannot replace the current log", e);
+	if (next >= 0 && p->state == PARTITION_OPEN && !p->is_dropped)
+		request_move(p, next, is_paced);
+}
+
+static void submit_swap(struct move *m)
+{
+	enum err e = partition_know_producers(m->p);
+
+	if (e) {
+		fail(m, "the log cannot be copied", e);
+		return;
+	}
+	m->is_next = true;
+	if (m->p->n_jobs > 0) {
+		/* Other jobs may go on for long, and acknowledgements wait for flushes. */
+		m->is_next = ++m->n_waits % WAITS_PER_FLUSH != 0;
+		retry_after(m, AGAIN_MS);
+		return;
+	}
+	m->has_swap = true;
+	m->swap = (struct log_change){ .begin = may_swap, .hold = begin_swap, .end = end_swap };
+	log_change_submit(m->p, &m->swap);
+}
+
+/* ---- the next step --------------------------------------------------------------------------- */
+
+static void pump(struct move *m)
+{
+	if (m->is_ending || m->shard->is_stopping || is_stalled(m)) {
+		if (holds_log(m))
+			log_change_release(&m->swap, ERR_CLOSED);
+		else
+			retry_after(m, WAIT_MS_MAX);
+	} else if (!m->future.log) {
+		move_submit(m, m->dir, JOB_READ, open_copy, end_open);
+	} else if (plog_is_lent(m->p->log) && !holds_log(m)) {
+		retry_after(m, PENDING_AGAIN_MS);
+	} else if (submit_append(m) || submit_fit(m)) {
+		return;
+	} else if (holds_log(m) && m->end == plog_end(m->p->log)) {
+		move_swap_rename(m);
+	} else if (holds_log(m) || !is_ready_to_swap(m)) {
+		submit_read(m);
+	} else if (!m->is_flushed) {
+		move_submit(m, m->dir, JOB_BACKGROUND, flush_copy, end_flush);
+	} else {
+		submit_swap(m);
+	}
+}
 
 bool move_is_next(const struct partition *p)
 {
@@ -338,207 +591,10 @@ static void on_timer(void *arg)
 {
 	struct move *m = arg;
 	struct partition *p = m->p;
+	bool was_next = m->is_next;
 
-	if (!m->log) {
-		submit(m, open_work, open_done);
-		return;
-	}
 	m->is_next = false;
 	pump(m);
-	if (p->state == PARTITION_OPEN)
-		flushing_due(p); /* it had waited for us */
-}
-
-/* Small pieces are copied in place, to catch up with a replica that is being written to. */
-static void pump(struct move *m)
-{
-	struct partition *p = m->p;
-	bool wait = false;
-	enum err e = ERR_OK;
-
-	ASSERT(!m->is_busy && p->state == PARTITION_OPEN);
-	for (int i = 0; !e && !wait; i++) {
-		if ((e = fit(m)))
-			break;
-		if (plog_end(m->log) == plog_end(p->log)) {
-			caught_up(m);
-			return;
-		}
-		if (i == INLINE_MAX) {
-			timer_after_ms(p->shard->env, &m->timer, 0);
-			return;
-		}
-		e = next_piece(m, &wait);
-	}
-	if (e)
-		fail(m, "the log cannot be copied", e);
-}
-
-/* Whatever happened to the replica's log since the last piece.  A snapshot of producers goes with
- * the records that it speaks of, and before them. */
-static enum err fit(struct move *m)
-{
-	int64_t start = plog_start(m->p->log), cut = i64_min(m->cut, plog_end(m->p->log));
-	bool is_empty = plog_end(m->log) == start && plog_start(m->log) == start,
-	     is_void = plog_end(m->log) < start || cut <= plog_start(m->log);
-	enum err e;
-
-	if (is_void ? is_empty && m->cut == INT64_MAX : cut >= plog_end(m->log)) {
-		m->cut = INT64_MAX;
-		return ERR_OK;
-	}
-	m->is_flushed = false;
-	m->producers = -1;
-	e = producer_file_drop_above(m->p->shard->env, m->path, is_void ? -1 : cut);
-	if (!e && !is_void)
-		e = txn_index_remove(m->p->shard->env, m->path, plog_segment_base(m->log, cut));
-	if (!e && !(is_void && is_empty))
-		e = is_void ? plog_restart(m->log, start) : plog_truncate(m->log, cut);
-	if (!e)
-		m->cut = INT64_MAX;
-	return e;
-}
-
-/* wait: a timer or a job goes on from here. */
-static enum err next_piece(struct move *m, bool *wait)
-{
-	struct shard *s = m->p->shard;
-	int64_t rate = s->dynamic.dirs_throttle;
-	int64_t wait_us = throttle_wait_us(&s->broker->dirs_throttle, rate, env_mono_us(s->env));
-	int32_t piece = throttle_piece(rate, PIECE_BYTES);
-	enum err e;
-
-	if (m->is_paced) {
-		int64_t backlog = plog_end(m->p->log) - plog_end(m->log);
-
-		wait_us = i64_max(wait_us,
-				  copy_pacing_get_wait_us(m->p, COPY_BETWEEN_DISKS, backlog));
-		piece = copy_pacing_limit_piece(m->p, piece);
-	}
-	*wait = true;
-	if (wait_us > 0) {
-		/* looked at again and again: the rate may change */
-		timer_after_ms(s->env, &m->timer, i64_min(wait_us / 1000 + 1, WAIT_MS_MAX));
-		return ERR_OK;
-	}
-	if ((e = plog_read(m->p->log, plog_end(m->log), plog_end(m->p->log), piece, true,
-			   &m->read)))
-		return e;
-	if (m->read.n == 0) {
-		timer_after_ms(s->env, &m->timer, AGAIN_MS);
-		return ERR_OK;
-	}
-	if ((size_t)m->read.n > m->cap) {
-		m->cap = (size_t)i64_max(m->read.n, PIECE_BYTES);
-		m->bytes = mem_grow(m->bytes, m->cap);
-	}
-	if (m->read.n > INLINE_BYTES || m->read.cold) {
-		submit(m, read_work, read_done);
-		return ERR_OK;
-	}
-	*wait = false;
-	read_work(&m->job);
-	return append(m);
-}
-
-static void read_work(struct job *job)
-{
-	struct move *m = CONTAINER_OF(job, struct move, job);
-	struct file *f = m->read.file;
-
-	m->err = f->ops->read(f, m->bytes, (size_t)m->read.n, m->read.at, &m->got);
-}
-
-static void read_done(struct job *job)
-{
-	struct move *m = CONTAINER_OF(job, struct move, job);
-	enum err e;
-
-	if (!job_back(m)) {
-		return;
-	}
-	e = append(m);
-	if (e)
-		fail(m, "the log cannot be copied", e);
-	else
-		pump(m);
-}
-
-/* A cut while the piece was being read makes it worthless. */
-static enum err append(struct move *m)
-{
-	struct plog_batch v[BATCHES_MAX];
-	struct partition *p = m->p;
-	const uint8_t *at = m->bytes, *end = m->bytes + m->got;
-	enum err e = m->err;
-	bool is_void = m->cut != INT64_MAX;
-	int64_t from = plog_end(m->log);
-
-	file_put(m->read.file);
-	m->read.file = NULL;
-	throttle_take(&p->shard->broker->dirs_throttle, p->shard->dynamic.dirs_throttle,
-		      env_mono_us(p->shard->env), (int64_t)m->got);
-	while (!e && !is_void && at < end) {
-		struct plog_appended done;
-		int n = 0;
-		for (; n < BATCHES_MAX && at < end; n++) {
-			struct batch b;
-			if (batch_view(&b, at, end - at) != BATCH_OK || b.size > end - at)
-				return ERR_CORRUPT;
-			v[n] = (struct plog_batch){ at, at + BATCH_HEADER_BYTES, b };
-			at += b.size;
-		}
-		/* The replica's log may start within its first batch. */
-		if (plog_start(m->log) == plog_end(m->log) &&
-		    v[0].view.base_offset < plog_end(m->log) &&
-		    (e = plog_restart(m->log, v[0].view.base_offset)))
-			break;
-		e = plog_append(m->log, v, n, env_wall_ms(p->shard->env), &done);
-		m->is_short &= e != ERR_OK;
-	}
-	if (m->is_paced)
-		copy_pacing_charge(p, COPY_BETWEEN_DISKS, plog_end(p->log) - plog_end(m->log),
-				   plog_end(m->log) - from, (int64_t)m->got);
-	return e;
-}
-
-/* ---- the end --------------------------------------------------------------------------------- */
-
-/* Flushed before the other copy is given up; what is appended after that is as safe as any.  So is
- * what is known of producers: their records may be deleted. */
-static void caught_up(struct move *m)
-{
-	enum err e = m->is_flushed ? ERR_OK : move_write_beside(m);
-
-	if (e)
-		fail(m, "the log cannot be copied", e);
-	else if (!m->is_flushed && (m->flush = plog_flush_begin(m->log)))
-		submit(m, flush_work, flush_done);
-	else if ((m->is_next = m->p->n_jobs > 0))
-		timer_after_ms(m->p->shard->env, &m->timer, AGAIN_MS);
-	else if ((e = move_swap(m)) == ERR_LOCKED)
-		timer_after_ms(m->p->shard->env, &m->timer, SHORT_AGAIN_MS);
-	else if (e)
-		fail(m, "the copy cannot replace the current log", e);
-	else
-		move_free(m);
-}
-
-static void flush_work(struct job *job)
-{
-	plog_flush_work(CONTAINER_OF(job, struct move, job)->flush);
-}
-
-static void flush_done(struct job *job)
-{
-	struct move *m = CONTAINER_OF(job, struct move, job);
-	enum err e = plog_flush_end(m->log, m->flush);
-
-	m->is_flushed = e == ERR_OK;
-	if (!job_back(m))
-		return;
-	if (e)
-		fail(m, "the copy cannot be flushed", e);
-	else
-		pump(m);
+	if (was_next && p->state == PARTITION_OPEN)
+		flushing_due(p); /* flushes had waited for the swap */
 }

@@ -1,14 +1,15 @@
 /* move.h - a replica moves from one log directory of its broker to another (KIP-113).
  *
  * A second log, the future one, grows in a directory named -future beside whatever the replica
- * does; when it has caught up it takes the place of the present one within one turn of the shard,
+ * does; when it has caught up it takes the place of the present one in a log change,
  * and the old directory goes the way of a deleted one.  A start finds it by its name and goes on.
  *
- *   move_request -> OPENING (job) -> COPYING: read (job), append -> flushed once (job) -> swapped
+ *   move_request -> open -> copy: read, append -> flush once -> copy -> swap
  *   failure, cancel, drop: the future directory is removed
  *
  * Truncations of the replica reach the future log, too: what it holds is always a prefix of the
- * replica's log.  Owned by the partition; its jobs count among the partition's (n_jobs). */
+ * replica's log.  Reads run on the source's threads and all else on the target's, so a hung
+ * target holds up the partition only during the swap. */
 #pragma once
 #include "broker/shard/partition/partition.h"
 
@@ -26,8 +27,6 @@ void move_stop(struct partition *);
 void move_close(struct partition *);
 /* The replica's log was cut: keep nothing from offset on. */
 void move_truncated(struct partition *, int64_t offset);
-
-void move_refresh_conf(struct partition *, const struct plog_config *);
 
 /* It takes its place within milliseconds, if no job is at work on the present log until then. */
 bool move_is_next(const struct partition *);

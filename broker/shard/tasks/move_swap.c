@@ -1,4 +1,4 @@
-/* move_swap.c - the future log takes the place of the present one, within one turn of the shard.
+/* move_swap.c - the future log takes the place of the present one, while that is held.
  *
  * The future directory gets the partition's name, then the present one is retired.  A crash between
  * the two renames, or a present directory that fails then, leaves the partition in both: the next
@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #include "broker/log/format/epoch_file.h"
-#include "broker/log/holes.h"
+#include "broker/log/format/order_file.h"
 #include "broker/log/log.h"
 #include "broker/log/format/partition_meta.h"
 #include "broker/shard/dirs/dir_assignments.h"
@@ -15,144 +15,207 @@
 #include "broker/shard/dirs/second_copy.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/dirs/dirs.h"
-#include "broker/shard/partition/flushing.h"
-#include "broker/shard/partition/listener.h"
 #include "broker/shard/tasks/move_priv.h"
 #include "broker/shard/partition/persist_now.h"
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/dirs/checkpoints.h"
+#include "broker/shard/partition/persist.h"
 #include "common/base/log.h"
 
-static enum err rename_if_free(struct move *, char retired[LOGDIR_NAME_MAX]);
-static enum err rename_both(struct move *, const char *to, char retired[LOGDIR_NAME_MAX]);
-static void stay(struct partition *);
-static enum err write_epochs(struct move *);
+/* The partition's state, copied for the jobs. */
+struct move_swap {
+	struct dirs *dirs;
+	int from;
+	const char *name; /* the partition's */
+	struct uuid unique;
+	int64_t start;
+	int32_t done_order;
+	struct producers_copy *producers;
+	bool has_target_failed, has_source_failed;
+	char retired[LOGDIR_NAME_MAX];
+	int32_t n_epochs;
+	struct epoch_row epochs[];
+};
 
-/* Nothing is appended meanwhile, as this is one turn of the shard: it waits for the device as a
- * truncation does. */
-enum err move_swap(struct move *m)
+/* ---- in a job of the target ------------------------------------------------------------------ */
+
+static enum err complete_copy(struct future_log *f, const struct move_swap *s)
 {
-	struct partition *p = m->p;
-	struct dirs *dirs = p->shard->broker->dirs;
-	char retired[LOGDIR_NAME_MAX] = "";
-	int from = p->dir;
-	enum err e = ERR_OK;
+	enum err e = future_log_flush(f);
 
-	ASSERT(p->n_jobs == 0 && plog_end(m->log) == plog_end(p->log));
-	/* What was acknowledged as being on a disk must be on this one, too. */
-	if (p->conf.flush_ack == TOPIC_ACK_SYNCED && (e = plog_flush_now(m->log)))
+	if (!e && s->start > plog_start(f->log))
+		e = plog_advance_start(f->log, s->start);
+	if (!e && s->start > 0) /* the checkpoint over there does not have it yet */
+		e = start_marker_put(f->env, f->path, s->start);
+	if (!e)
+		e = epoch_file_write(f->env, f->path, s->epochs, s->n_epochs);
+	if (!e && s->done_order > 0)
+		e = order_file_write(f->env, f->path, s->done_order);
+	if (!e)
+		e = producers_copy_write(f->env, s->producers);
+	return e ? e : partition_meta_place(f->env, f->path, f->topic_id, dirs_placement(s->dirs));
+}
+
+static enum err rename_copy(struct move *m, const char *to)
+{
+	struct env *env = m->future.env;
+	enum err e = env->files->rename(env, m->future.path, to);
+
+	if (e == ERR_NOSPACE)
+		return e; /* nothing has changed */
+	if (!e &&
+	    plog_is_shortage(e = env->files->sync_dir(env, m->renames->dirs->v[m->dir].path)) &&
+	    env->files->rename(env, to, m->future.path) == ERR_OK)
 		return e;
-	if (plog_start(p->log) > plog_start(m->log))
-		e = plog_advance_start(m->log, plog_start(p->log));
-	if (!e && plog_start(p->log) > 0) /* the checkpoint over there does not have it yet */
-		e = start_marker_put(p->shard->env, m->path, plog_start(p->log));
-	if (e || (e = write_epochs(m)) || (e = copy_state_write_beside(p, m->path)) ||
-	    (e = move_write_beside(m)) ||
-	    (e = partition_meta_place(p->shard->env, m->path, p->topic_id, dirs_placement(dirs))) ||
-	    (e = rename_if_free(m, retired)))
-		return e;
-	plog_drop(p->log);
-	p->log = m->log;
-	m->log = NULL;
-	plog_share_files(p->log, &p->shard->files, p);
-	p->dir = m->dir;
-	dir_assignments_schedule(p->shard);
-	p->lacks_producers = false;
-	aborts_saved(p, plog_end(p->log));
-	atomic_fetch_sub(&dirs->v[from].n_partitions, 1);
-	atomic_fetch_add(&dirs->v[p->dir].n_partitions, 1);
-	log_info("move", "done", F_Z("partition", p->dir_name), F_Z("from", dirs->v[from].path),
-		 F_Z("to", dirs->v[p->dir].path), F_I64("log_end", plog_end(p->log)));
-	if (retired[0])
-		removal_of_retired(p, from, retired);
-	flushing_tell(p);
-	PARTITION_NOTIFY(flushed, p); /* whatever waited for the old one's flush */
-	return ERR_OK;
+	m->renames->has_target_failed = e != ERR_OK;
+	if (e)
+		dirs_fail(m->renames->dirs, m->dir);
+	else
+		plog_moved(m->future.log, to);
+	return e;
 }
 
 /* Another topic of this name may lie there: one that is on its way out, or the next one, which
  * another shard has heard of first. */
-static enum err rename_if_free(struct move *m, char retired[LOGDIR_NAME_MAX])
+static enum err publish_copy(struct move *m)
 {
-	struct partition *p = m->p;
-	struct dirs *dirs = p->shard->broker->dirs;
+	struct future_log *f = &m->future;
+	const struct move_swap *s = m->renames;
 	char to[PARTITION_PATH_MAX];
 	struct uuid id;
-	enum err e;
+	enum err e = second_copy_vacate(f->env, s->dirs, m->dir, s->name);
 
-	if (!dirs_name_take(dirs, p->dir_name))
-		return ERR_LOCKED;
-	snprintf(to, sizeof(to), "%s/%s", dirs->v[m->dir].path, p->dir_name);
-	if (!(e = second_copy_vacate(p->shard->env, dirs, m->dir, p->dir_name))) {
-		e = partition_meta_read(p->shard->env, to, &id);
-		e = !e && !uuid_eq(id, p->topic_id) ? ERR_LOCKED : rename_both(m, to, retired);
-	}
-	dirs_name_give(dirs, p->dir_name);
-	return e;
+	snprintf(to, sizeof(to), "%s/%s", s->dirs->v[m->dir].path, s->name);
+	if (!e && !partition_meta_read(f->env, to, &id) && !uuid_eq(id, f->topic_id))
+		e = ERR_LOCKED;
+	if (!e)
+		e = complete_copy(f, s);
+	return e ? e : rename_copy(m, to);
 }
 
-/* The new name first: a crash may leave the partition twice, never not at all.  A failure of the
- * second is the old directory's, and the replica is no longer in it. */
-static enum err rename_both(struct move *m, const char *to, char retired[LOGDIR_NAME_MAX])
-{
-	struct partition *p = m->p;
-	struct env *env = p->shard->env;
-	struct dirs *dirs = p->shard->broker->dirs;
-	enum err e = env->files->rename(env, m->path, to);
+/* ---- in a job of the source ------------------------------------------------------------------ */
 
-	if (e == ERR_NOSPACE)
-		return e; /* nothing has changed */
-	if (!e && plog_is_shortage(e = env->files->sync_dir(env, dirs->v[m->dir].path)) &&
-	    env->files->rename(env, to, m->path) == ERR_OK)
-		return e;
-	if (e) {
-		dirs_fail(dirs, m->dir);
-		stay(p);
-		return e;
-	}
-	plog_moved(m->log, to);
-	e = logdir_retire(env, dirs->v[p->dir].path, p->dir_name, prng_uuid(&env->prng),
-			  LOGDIR_DELETE, retired);
-	if (e) {
-		retired[0] = '\0';
-		dirs_fail(dirs, p->dir);
-	}
-	return ERR_OK;
+static enum err retire_original(struct move *m)
+{
+	struct move_swap *s = m->renames;
+
+	return logdir_retire(m->future.env, s->dirs->v[s->from].path, s->name, s->unique,
+			     LOGDIR_DELETE, s->retired);
 }
 
-/* The name may be there all the same: the present copy is the one that was placed last. */
-static void stay(struct partition *p)
+/* The failed target may have the name all the same, so the original must be placed last. */
+static enum err keep_original(struct move *m)
 {
-	struct dirs *dirs = p->shard->broker->dirs;
+	const struct move_swap *s = m->renames;
 	char path[PARTITION_PATH_MAX];
 
-	partition_path(p, path);
-	if (partition_meta_place(p->shard->env, path, p->topic_id, dirs_placement(dirs)))
-		dirs_fail(dirs, p->dir);
+	snprintf(path, sizeof(path), "%s/%s", s->dirs->v[s->from].path, s->name);
+	return partition_meta_place(m->future.env, path, m->future.topic_id,
+				    dirs_placement(s->dirs));
 }
 
-static enum err write_epochs(struct move *m)
-{
-	const struct epoch_cache *c = &m->p->epochs;
-	struct epoch_row *v = mem_alloc(sizeof(*v) * (size_t)(c->n + 1));
-	enum err e;
+/* ---- on the shard ---------------------------------------------------------------------------- */
 
-	for (int32_t i = 0; i < c->n; i++)
-		v[i] = (struct epoch_row){ c->v[i].epoch, c->v[i].start_offset };
-	e = epoch_file_write(m->p->shard->env, m->path, v, c->n);
-	mem_free(v);
-	return e;
+static void end_source_job(struct move *m, enum err e)
+{
+	m->renames->has_source_failed = e != ERR_OK;
+	log_change_release(&m->swap, m->is_published ? ERR_OK : ERR_IO);
 }
 
-/* Producers and aborted transactions as of the log's end: of an older state the copy has the
- * batches that follow it. */
-enum err move_write_beside(struct move *m)
+static void end_publish(struct move *m, enum err e)
 {
-	enum err e = plog_was_compacted(m->p->log) ? plog_expect_holes(m->log) : ERR_OK;
+	m->is_published = e == ERR_OK;
+	if (e && !m->renames->has_target_failed)
+		log_change_release(&m->swap, e);
+	else
+		move_submit(m, m->renames->from, JOB_URGENT, e ? keep_original : retire_original,
+			    end_source_job);
+}
 
-	if (!e && m->producers != plog_end(m->p->log))
-		e = persist_producers_beside(m->p, m->log, m->path);
-	if (!e)
-		m->producers = plog_end(m->p->log);
-	return e;
+static struct move_swap *copy_state(const struct move *m)
+{
+	const struct partition *p = m->p;
+	struct move_swap *s = mem_alloc(sizeof(*s) + sizeof(s->epochs[0]) * (size_t)p->epochs.n);
+
+	s->dirs = p->shard->broker->dirs;
+	s->from = p->dir;
+	s->name = p->dir_name;
+	s->unique = prng_uuid(&p->shard->env->prng);
+	s->start = plog_start(p->log);
+	s->done_order = p->copy.done_order;
+	s->producers = producers_copy(p, m->end);
+	s->producers->aborts = aborts_all(p, m->future.log, &s->producers->n_aborts);
+	snprintf(s->producers->dir, sizeof(s->producers->dir), "%s/%s", s->dirs->v[m->dir].path,
+		 m->name);
+	s->n_epochs = p->epochs.n;
+	for (int32_t i = 0; i < s->n_epochs; i++)
+		s->epochs[i] =
+			(struct epoch_row){ p->epochs.v[i].epoch, p->epochs.v[i].start_offset };
+	return s;
+}
+
+void move_swap_rename(struct move *m)
+{
+	if (m->p->doubts_producers) {
+		log_change_release(&m->swap, ERR_PENDING);
+	} else if (!dirs_name_take(m->shard->broker->dirs, m->p->dir_name)) {
+		log_change_release(&m->swap, ERR_LOCKED);
+	} else {
+		m->renames = copy_state(m);
+		move_submit(m, m->dir, JOB_URGENT, publish_copy, end_publish);
+	}
+}
+
+/* The config, the log start and the state of the partition may have changed during the jobs. */
+static void adopt_copy(struct move *m, const struct move_swap *s)
+{
+	struct partition *p = m->p;
+	struct plog_config config = partition_log_config(p);
+	enum err e = plog_advance_start(m->future.log, plog_start(p->log));
+
+	ASSERT(!e && m->end == plog_end(p->log));
+	plog_drop(p->log);
+	p->log = m->future.log;
+	m->future.log = NULL;
+	p->dir = m->dir;
+	plog_set_config(p->log, &config);
+	plog_share_files(p->log, &p->shard->files, p);
+	p->lacks_producers = false;
+	aborts_saved(p, m->end);
+	/* A checkpoint in flight has its row in the old directory. */
+	p->durable_start.checkpointing = i64_min(p->durable_start.checkpointing, s->start);
+	if (p->state != PARTITION_OPEN)
+		dirs_unsettle(s->dirs, p->dir);
+	atomic_fetch_sub(&s->dirs->v[s->from].n_partitions, 1);
+	atomic_fetch_add(&s->dirs->v[p->dir].n_partitions, 1);
+	log_info("move", "done", F_Z("partition", p->dir_name),
+		 F_Z("from", s->dirs->v[s->from].path), F_Z("to", s->dirs->v[p->dir].path),
+		 F_I64("log_end", m->end));
+	if (p->shard->is_stopping)
+		return; /* the next start does the rest */
+	dir_assignments_schedule(p->shard);
+	if (!s->has_source_failed)
+		removal_of_retired(p, s->from, s->retired);
+}
+
+void move_swap_finish(struct move *m)
+{
+	struct partition *p = m->p;
+	struct move_swap *s = m->renames;
+
+	if (s) {
+		if (m->is_published)
+			adopt_copy(m, s);
+		if (s->has_source_failed) /* only now, or the replica would fail with it */
+			dirs_fail(s->dirs, s->from);
+		dirs_name_give(s->dirs, s->name);
+		producers_copy_free(s->producers);
+		mem_free(s);
+	}
+	m->renames = NULL;
+	p->is_swapping = false;
+	persist_resume(p);
+	if (p->durable_start.offset < plog_start(p->log))
+		checkpoints_hurry(p->shard->broker);
 }

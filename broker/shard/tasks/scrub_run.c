@@ -4,7 +4,7 @@
  *     sound                      the next segment
  *     rotten                     told, and written anew (repair.c):
  *       wants                    repair_fetch_send -> on_copy -> give_work (job) -> slice_done
- *       ready                    names_work (job) -> switch_over -> names_work -> names_done
+ *       ready                    exchange_run.h -> end_exchange
  *
  * The partition stays as long as this goes on (n_jobs); who wants it otherwise ends it after the
  * slice that is being worked on. */
@@ -19,6 +19,7 @@
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/tasks/repair_fetch.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/tasks/exchange_run.h"
 #include "common/base/log.h"
 
 #define SLICE_BYTES (1 << 20)
@@ -32,6 +33,7 @@ struct scrub_run {
 	struct timer timer;
 	struct partition *p;
 	struct scrub *s;
+	struct exchange_run exchange;
 	struct repair_fetch *others;
 	struct scrub_place lost[SCRUB_PLACES_MAX]; /* of this segment */
 	int n_lost;
@@ -53,9 +55,6 @@ static void on_copy(void *run);
 static void give_work(struct job *);
 static void give_up_work(struct job *);
 static void exchange(struct scrub_run *);
-static void names_work(struct job *);
-static void switch_over(struct job *);
-static void names_done(struct job *);
 static void segment_over(struct scrub_run *, bool is_well);
 static void end(struct scrub_run *, int64_t again_ms);
 
@@ -70,8 +69,8 @@ bool scrub_run_start(struct partition *p)
 		mem_free(r);
 		return false;
 	}
-	p->shard->scrubber.run = r;
-	p->shard->scrubber.at = p;
+	scrubbing_get_queue(p)->run = r;
+	scrubbing_get_queue(p)->at = p;
 	p->n_jobs++;
 	submit(r, slice_work);
 	return true;
@@ -138,7 +137,7 @@ static bool is_urgent(const struct scrub_run *r)
 static bool is_overtaken(const struct scrub_run *r)
 {
 	const struct partition *next =
-		LIST_FIRST(&r->p->shard->scrubber.due, struct partition, scrubbed.node);
+		LIST_FIRST(&scrubbing_get_queue(r->p)->due, struct partition, scrubbed.node);
 
 	return next && next->scrubbed.is_urgent && !is_urgent(r);
 }
@@ -159,12 +158,28 @@ static bool is_outdated(const struct scrub_run *r)
 	return r->s->what && !plog_exchange_fits(r->p->log, scrub_exchange(r->s));
 }
 
+static void repeat_done(struct mail *mail)
+{
+	struct job *job = CONTAINER_OF(mail, struct job, mail);
+
+	job->done(job);
+}
+
+/* A stand-in does not show the changes that a slice may have run into. */
+static bool defer_done(struct scrub_run *r)
+{
+	r->job.mail.fn = repeat_done;
+	return log_change_defer(r->p, &r->job.mail);
+}
+
 static void slice_done(struct job *job)
 {
 	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
 	struct shard *s = r->p->shard;
 	int64_t bytes = r->s->read_bytes + r->s->written_bytes;
 
+	if (defer_done(r))
+		return;
 	r->is_busy = false;
 	throttle_take(&s->broker->scrub_throttle, rate_of(r), env_mono_us(s->env),
 		      (bytes - r->counted_bytes) / (is_urgent(r) ? SCRUB_URGENT : 1));
@@ -304,42 +319,10 @@ static void give_up_work(struct job *job)
 
 /* ---- the new segment ------------------------------------------------------------------------- */
 
-static void exchange(struct scrub_run *r)
+static void end_exchange(struct exchange_run *x, enum err e)
 {
-	if (plog_exchange_begin(r->p->log, scrub_exchange(r->s))) {
-		segment_over(r, false);
-		return;
-	}
-	submit(r, names_work);
-	r->job.done = switch_over;
-}
-
-static void names_work(struct job *job)
-{
-	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
-
-	plog_exchange_work(scrub_exchange(r->s));
-}
-
-/* Brought to its end whatever else is wanted: half an exchange is no state to leave a log in. */
-static void switch_over(struct job *job)
-{
-	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
-
-	r->is_busy = false;
-	if (plog_exchange_switch(r->p->log, scrub_exchange(r->s))) {
-		segment_over(r, false);
-		return;
-	}
-	submit(r, names_work);
-	r->job.done = names_done;
-}
-
-static void names_done(struct job *job)
-{
-	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
+	struct scrub_run *r = CONTAINER_OF(x, struct scrub_run, exchange);
 	struct partition *p = r->p;
-	enum err e = plog_exchange_end(p->log, scrub_exchange(r->s));
 
 	r->is_busy = false;
 	r->is_exchanged = e == ERR_OK;
@@ -352,6 +335,14 @@ static void names_done(struct job *job)
 	segment_over(r, e == ERR_OK);
 }
 
+static void exchange(struct scrub_run *r)
+{
+	r->is_busy = true;
+	r->exchange =
+		(struct exchange_run){ .exchange = scrub_exchange(r->s), .done = end_exchange };
+	exchange_run_start(r->p, &r->exchange);
+}
+
 /* ---- the end --------------------------------------------------------------------------------- */
 
 static void clear_work(struct job *job)
@@ -362,6 +353,8 @@ static void clear_work(struct job *job)
 		plog_exchange_clear(scrub_exchange(r->s));
 	else
 		scrub_clear(r->s);
+	scrub_free(r->s); /* closing a deleted file frees its blocks */
+	r->s = NULL;
 }
 
 /* Only now may compaction use the names. */
@@ -375,10 +368,10 @@ static void clear_done(struct job *job)
 {
 	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
 
+	if (defer_done(r))
+		return;
 	r->is_busy = false;
 	let_go(r);
-	scrub_free(r->s);
-	r->s = NULL;
 	if (is_over(r) || r->again_ms > 0)
 		end(r, i64_max(r->again_ms, SOON_MS));
 	else if (!r->is_urgent && next_segment(r))
@@ -430,7 +423,7 @@ static void free_work(struct job *job)
 	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
 
 	if (r->s)
-		scrub_clear(r->s);
+		clear_work(job);
 }
 
 static void free_done(struct job *job)
@@ -440,10 +433,8 @@ static void free_done(struct job *job)
 	struct shard *shard = p->shard;
 
 	let_go(r);
-	if (r->s)
-		scrub_free(r->s);
-	shard->scrubber.run = NULL;
-	shard->scrubber.at = NULL;
+	scrubbing_get_queue(p)->run = NULL;
+	scrubbing_get_queue(p)->at = NULL;
 	mem_free(r);
 	partition_job_back(p);
 	scrubbing_begin(shard);
@@ -464,28 +455,31 @@ static void end(struct scrub_run *r, int64_t again_ms)
 
 void scrub_run_stop(struct shard *shard)
 {
-	struct scrub_run *r = shard->scrubber.run;
+	for (int dir = 0; dir < DISKS_MAX; dir++) {
+		struct scrub_run *r = shard->scrubber.dirs[dir].run;
 
-	if (!r || r->must_end)
-		return;
-	r->must_end = true;
-	if (r->is_busy)
-		return;
-	timer_clear(shard->env, &r->timer);
-	end(r, SOON_MS);
+		if (!r || r->must_end)
+			continue;
+		r->must_end = true;
+		timer_clear(shard->env, &r->timer);
+		if (!r->is_busy)
+			end(r, SOON_MS);
+	}
 }
 
 /* Process end: nothing runs any more. */
 void scrub_run_free(struct shard *shard)
 {
-	struct scrub_run *r = shard->scrubber.run;
+	for (int dir = 0; dir < DISKS_MAX; dir++) {
+		struct scrub_run *r = shard->scrubber.dirs[dir].run;
 
-	if (!r)
-		return;
-	timer_clear(shard->env, &r->timer);
-	repair_fetch_free(r->others);
-	if (r->s)
-		scrub_free(r->s);
-	mem_free(r);
-	shard->scrubber.run = NULL;
+		if (!r)
+			continue;
+		timer_clear(shard->env, &r->timer);
+		repair_fetch_free(r->others);
+		if (r->s)
+			scrub_free(r->s);
+		mem_free(r);
+		shard->scrubber.dirs[dir].run = NULL;
+	}
 }

@@ -6,9 +6,21 @@
 
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
+#include "broker/log/loan.h"
 
 #define AGAIN_MS 600000 /* until what nobody has is looked for again */
 #define SOON_MS 1000
+
+void scrubbing_init(struct shard *s)
+{
+	for (int dir = 0; dir < DISKS_MAX; dir++)
+		list_init(&s->scrubber.dirs[dir].due);
+}
+
+struct scrub_queue *scrubbing_get_queue(const struct partition *p)
+{
+	return &p->shard->scrubber.dirs[p->dir];
+}
 
 static bool is_on(const struct shard *s)
 {
@@ -34,7 +46,7 @@ static void look_at_once(struct partition *p, int64_t offset)
 	s->is_urgent = true;
 	s->suspect = offset;
 	list_remove(&s->node);
-	list_push_front(&p->shard->scrubber.due, &s->node);
+	list_push_front(&scrubbing_get_queue(p)->due, &s->node);
 }
 
 /* Who had the records may be back; or the last look came to no end. */
@@ -62,31 +74,47 @@ void scrubbing_care(struct partition *p)
 	struct scrubbed *s = &p->scrubbed;
 	int64_t now_ms = env_mono_ms(p->shard->env);
 
-	if (!is_on(p->shard) || !list_empty(&s->node) || p->shard->scrubber.at == p)
+	if (!is_on(p->shard) || !list_empty(&s->node) || scrubbing_get_queue(p)->at == p)
 		return;
 	if (s->due_ms == 0)
 		s->due_ms = now_ms + first_due_ms(p) + 1;
 	/* The interval may be shorter by now. */
 	s->due_ms = i64_min(s->due_ms, now_ms + p->shard->dynamic.scrub_interval_ms + 1);
 	if (s->due_ms <= now_ms && plog_segments(p->log) > 1)
-		list_push_back(&p->shard->scrubber.due, &s->node);
+		list_push_back(&scrubbing_get_queue(p)->due, &s->node);
 	else if (s->note)
 		look_again(p, now_ms);
 }
 
-void scrubbing_begin(struct shard *s)
+static void begin_next(struct scrub_queue *q)
 {
 	struct partition *p;
 
-	while (!s->scrubber.run && !s->is_stopping &&
-	       (p = LIST_FIRST(&s->scrubber.due, struct partition, scrubbed.node))) {
+	while (!q->run && (p = LIST_FIRST(&q->due, struct partition, scrubbed.node))) {
+		bool is_here = p->state == PARTITION_OPEN && !p->is_dropped && !p->move &&
+			       scrubbing_get_queue(p) == q;
+
+		if (is_here && plog_is_lent(p->log))
+			return; /* until scrubbing_resume */
 		list_remove(&p->scrubbed.node);
-		if (p->state != PARTITION_OPEN || p->is_dropped || p->move)
+		if (!is_here)
 			scrubbing_over(p, SOON_MS);
 		else if (!scrub_run_start(p) && !p->scrubbed.is_urgent)
 			scrubbing_over(p, 0);
 		p->scrubbed.is_urgent = false;
 	}
+}
+
+void scrubbing_begin(struct shard *s)
+{
+	for (int dir = 0; dir < DISKS_MAX && !s->is_stopping; dir++)
+		begin_next(&s->scrubber.dirs[dir]);
+}
+
+void scrubbing_resume(struct partition *p)
+{
+	if (!list_empty(&p->scrubbed.node))
+		scrubbing_begin(p->shard);
 }
 
 void scrubbing_over(struct partition *p, int64_t again_ms)

@@ -1,13 +1,15 @@
 /* scrubbing.h - closed segments are read again at a low rate, so that bytes which change by
  * themselves are found while other replicas still have them (scrub.h).
  *
- * Each shard reads one partition at a time, each log about once in log.scrub.interval.ms, all of
- * them together no more than log.scrub.bytes.per.second; SCRUB_URGENT times as many where
+ * Each shard reads one partition of each log directory at a time, so a hung disk holds up no other.
+ * Each log is read about once in log.scrub.interval.ms, and all of them together at no more
+ * than log.scrub.bytes.per.second; SCRUB_URGENT times as many where
  * something is damaged.  A reader who meets a damaged batch calls for a look at once.  Until a
  * place is mended nobody is given it: readers are told to come again, or, where no replica has it,
  * that it is corrupt. */
 #pragma once
 #include "common/base/list.h"
+#include "common/env/env.h"
 #include "common/wire/kerr.h"
 
 struct partition;
@@ -26,20 +28,26 @@ struct scrub_note { /* NULL: nothing was ever wrong */
 	bool is_mending;
 };
 struct scrubbed { /* of a partition */
-	struct list node;        /* on the shard's list of those that are due */
+	struct list node;        /* on a queue's list of those that are due */
 	int64_t due_ms;          /* monotonic; 0: to be chosen */
 	int64_t next;            /* offset to go on from */
 	int64_t suspect;         /* is_urgent: a look at this one's segment comes first */
 	bool is_urgent;
 	struct scrub_note *note;
 };
-struct scrubber { /* of a shard */
+struct scrub_queue { /* of a shard and a log directory */
 	struct list due;
 	struct scrub_run *run; /* NULL: nothing is being read */
 	struct partition *at;  /* whose */
-	int64_t n_mended;      /* segments, since the start */
+};
+struct scrubber { /* of a shard */
+	struct scrub_queue dirs[DISKS_MAX];
+	int64_t n_mended; /* segments, since the start */
 };
 
+void scrubbing_init(struct shard *);
+struct scrub_queue *scrubbing_get_queue(const struct partition *);
+void scrubbing_resume(struct partition *); /* its log is no longer lent */
 void scrubbing_care(struct partition *); /* every second */
 void scrubbing_begin(struct shard *);    /* with the next that is due, unless one is under way */
 /* Something is wrong about there: a look at once.  False: it is not a closed segment's, or nobody

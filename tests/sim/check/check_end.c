@@ -111,8 +111,9 @@ static bool is_scrubbing(const struct cluster *c)
 		const struct boot *boot = c->broker[b]->broker;
 
 		for (int i = 0; boot && i < boot->broker.n_shards; i++)
-			if (boot->broker.shards[i]->scrubber.run)
-				return true;
+			for (int dir = 0; dir < DISKS_MAX; dir++)
+				if (boot->broker.shards[i]->scrubber.dirs[dir].run)
+					return true;
 	}
 	return false;
 }

@@ -48,7 +48,7 @@ mutant aborts_move_by_the_old_segments broker/shard/partition/aborts.c \
 	's/rows_of\(p, copy, 0/rows_of(p, p->log, 0/'
 by schedule/no_room_for_the_first_round
 mutant a_round_that_cannot_begin_is_tried_at_once broker/shard/tasks/compact_run.c \
-	's/\t\tnote_result\(p, &\(struct compaction\).*?;\n//s'
+	's/\t\tnote_result\(p, &\(struct compaction\).*?;\n/\t\t(void)p;\n/s'
 by scene/a_long_poll_is_no_lag
 mutant a_fetch_waits_longer_than_a_follower_may_lag broker/shard/replication/follow_request.c \
 	's/i64_min\(c->fetch_wait_ms, c->lag_max_ms \/ 2 \+ 1\)/c->fetch_wait_ms/'

@@ -176,16 +176,16 @@ mutant coordinators_answer_while_they_load broker/coord/coord.c \
 # ---- what is on the device
 by scene/producers_move_with_the_log
 mutant producers_stay_behind_a_move broker/shard/tasks/move_swap.c \
-	's/m->producers != plog_end\(m->p->log\)/false/'
+	's/e = producers_copy_write\(.*?\);/e = ERR_OK;/'
 by scene/a_truncation_waits_for_descriptors
 mutant truncation_needs_its_descriptors broker/shard/partition/partition_truncate.c 's/return plog_is_shortage\(e\) \? ERR_OK : e; \/\* the log is cut/return e; \/*/'
 by unit/log/recover_test
 mutant cut_needs_its_descriptors broker/log/truncate.c 's/ && plog_is_shortage\(e = plog_settle_cut\(l\)\)\)\n\t\te = ERR_OK;/)\n\t\te = plog_settle_cut(l);/'
 by scene/a_move_waits_for_descriptors
-mutant moves_end_without_descriptors broker/shard/tasks/move.c 's/e == ERR_NOFILES \|\| \(m->log/(m->log/'
+mutant moves_end_without_descriptors broker/shard/tasks/move.c 's/e == ERR_NOFILES \|\| \(m->/(m->/'
 by scene/a_move_waits_for_descriptors
 mutant copy_keeps_the_name_it_could_not_sync broker/shard/tasks/move_swap.c \
-	's/env->files->rename\(env, to, m->path\) == ERR_OK/true/'
+	's/env->files->rename\(env, to, m->future\.path\) == ERR_OK/true/'
 by scene/a_snapshot_is_made_up_for
 mutant snapshot_of_a_roll_is_lost broker/shard/tasks/retention.c 's/p->lacks_producers \|\| //'
 by scene/the_scan_teaches_epochs
@@ -280,12 +280,12 @@ by scene/a_truncation_reaches_the_copy
 mutant copy_hears_of_no_truncation broker/shard/tasks/move.c \
 	's/\tif \(p->move\)\n\t\tp->move->cut = i64_min.*?;\n/\t(void)p, (void)offset;\n/'
 by scene/what_was_synced_stays_so
-mutant copy_is_not_synced broker/shard/tasks/move.c 's/if \(!m->is_flushed && .*?\)\)\)/if (false)/'
+mutant copy_is_not_synced broker/shard/tasks/future_log.c 's/e = plog_flush_now\(f->log\);//'
 by scene/epochs_move_with_the_log
 mutant copy_has_no_epochs broker/shard/tasks/move_swap.c \
 	's/e = epoch_file_write\(.*?\);/e = ERR_OK;/'
 by scene/epochs_move_with_the_log
-mutant copy_lacks_the_last_epoch broker/shard/tasks/move_swap.c 's/(epoch_file_write\(.*?, v, )c->n\)/$1c->n - 1)/'
+mutant copy_lacks_the_last_epoch broker/shard/tasks/move_swap.c 's/, s->n_epochs\)/, s->n_epochs - 1)/'
 by scene/leaders_change_during_a_move
 mutant leader_change_ends_the_copy_KAFKA_9654 broker/shard/partition_listeners.c \
 	's/\.failed = end_move,/$& .lost_leadership = end_move,/'

@@ -6,6 +6,7 @@
 #include "common/base/text.h"
 
 #include "broker/shard/partition/partition.h"
+#include "broker/shard/tasks/move_priv.h"
 #include "tests/sim/world/disk.h"
 #include "tests/sim/check/rules.h"
 #include "tests/sim/check/txns.h"
@@ -363,5 +364,7 @@ struct plog *cluster_get_log(const struct partition *p)
 {
 	const struct log_change *c = LIST_FIRST(&p->changes, struct log_change, node);
 
+	if (p->move && p->move->is_published)
+		return p->move->future.log;
 	return c && c->log ? c->log : p->log;
 }

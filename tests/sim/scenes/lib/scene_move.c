@@ -109,9 +109,9 @@ void wait_moved(struct stage *s, int broker, int dir)
 void remove_first_of_copy(struct stage *s, int broker)
 {
 	struct env *env = &stage_machine(s, broker)->actor[0].env;
-	char path[PARTITION_PATH_MAX + 32];
+	char path[SMALL_PATH_MAX + 32];
 
-	snprintf(path, sizeof(path), "%s/%020d.log", replica_of(s, broker)->move->path, 0);
+	snprintf(path, sizeof(path), "%s/%020d.log", replica_of(s, broker)->move->future.path, 0);
 	expect(s, env->files->unlink(env, path) == ERR_OK, "the copy to have its first segment");
 }
 

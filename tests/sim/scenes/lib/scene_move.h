@@ -16,3 +16,5 @@ void unmount_dir_of(struct stage *, int broker, int partition);
 void mount_dir(struct stage *, int broker);
 void expect_bare(struct stage *, int broker); /* nothing was made in the empty mount point */
 void remove_replica(struct stage *, int broker, int partition); /* its files, under it */
+
+extern const struct scene task_scenes[];

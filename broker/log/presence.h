@@ -1,0 +1,9 @@
+/* presence.h - notices that a log's files were removed or replaced by hand.  Its open segment would
+ * go on taking records that no start finds. */
+#pragma once
+#include "broker/log/log.h"
+
+/* The file that a log expects.  It is outdated once the log itself removes or renames that. */
+struct log_presence;
+struct log_presence *log_presence_new(const struct plog *); /* for mem_free; makes no file call */
+bool log_presence_check(struct env *, const struct log_presence *); /* blocks */
