@@ -9,6 +9,8 @@
 #include "broker/shard/partition/producer_rows.h"
 #include "broker/shard/base/shard.h"
 
+static enum err persist_producers_beside(struct partition *, const struct plog *, const char *dir);
+
 /* A start drops an epoch without records, so it is written with its first one.  Otherwise a
  * thousand idle partitions would cost two thousand syncs when they are created or change leader. */
 bool persist_is_saved(const struct partition *p)
@@ -49,7 +51,8 @@ enum err persist_producers_now(struct partition *p)
 	return e;
 }
 
-enum err persist_producers_beside(struct partition *p, const struct plog *copy, const char *dir)
+static enum err persist_producers_beside(struct partition *p, const struct plog *copy,
+					 const char *dir)
 {
 	struct producers_copy *c;
 	enum err e = partition_know_producers(p);

@@ -22,9 +22,6 @@ bool persist_is_saved(const struct partition *); /* its epochs are */
 must_check enum err persist_epochs_now(struct partition *);
 must_check enum err persist_producers_unsynced(struct partition *); /* producer_file_put */
 must_check enum err persist_producers_now(struct partition *); /* at the log's end */
-/* Likewise, beside a copy of the log in that directory. */
-must_check enum err persist_producers_beside(struct partition *, const struct plog *copy,
-					     const char *dir);
 
 /* A corrupt epoch file counts as empty. */
 must_check enum err persist_load_epochs(struct env *, struct partition *, const char *dir);
