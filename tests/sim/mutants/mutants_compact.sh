@@ -46,7 +46,7 @@ mutant an_exchange_trusts_the_order_of_renames broker/log/segment_swap.c \
 by schedule/aborts_move_to_other_segments
 mutant aborts_move_by_the_old_segments broker/shard/partition/aborts.c \
 	's/rows_of\(p, copy, 0/rows_of(p, p->log, 0/'
-by schedule/no_room_for_the_first_round
+by scene/a_failed_preparation_is_reported
 mutant a_round_that_cannot_begin_is_tried_at_once broker/shard/tasks/compact_run.c \
 	's/\t\tnote_result\(p, &\(struct compaction\).*?;\n/\t\t(void)p;\n/s'
 by scene/a_long_poll_is_no_lag

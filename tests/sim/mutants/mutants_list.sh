@@ -454,7 +454,7 @@ mutant a_copy_with_gaps_mends broker/log/check/repair.c \
 by scene/a_diverged_log_ends_at_the_leaders_start
 mutant an_uncompared_tail_stays broker/shard/replication/follow_apply.c \
 	's/return r->log_start_offset == self->log_end &&/return false &&/'
-by scene/what_compaction_changes_is_no_rot
+by scene/a_slow_scrub_is_overtaken_by_compaction
 mutant compacted_is_rotten broker/shard/tasks/scrub_run.c 's/ \|\| is_outdated\(r\)//'
 by e2e/compaction.py:stop_no_reader
 mutant consumers_get_bare_headers broker/log/read.c 's/offset, BARE_MAX,/offset, 0,/'

@@ -314,7 +314,40 @@ static void compaction_lags_apply_after_a_restart(struct stage *s)
 	wait_log(s, X, "A6 B1");
 }
 
+/* Each round makes the first segment larger, after the scrubber has chosen it. */
+static void a_slow_scrub_is_overtaken_by_compaction(struct stage *s)
+{
+	static const char *const records[] = { "B1", "C1", "D1", "E1" };
+
+	open_table(s, &(struct staging){ .brokers = 1, .rf = 1, .is_scrubbed = true },
+		   "delete.retention.ms=100");
+	append_apart(s, "A1");
+	append_apart(s, "F1");
+	for (size_t i = 0; i < ARRAY_LEN(records); i++) {
+		pass_ms(s, 500);
+		stage_machine(s, X)->job_us_more = SECOND / 2;
+		run_until(s, 0, is_scrubbing);
+		stage_machine(s, X)->job_us_more = 0;
+		append_apart(s, records[i]);
+		pass_ms(s, 1000);
+	}
+	expect(s, !get_replica(s, 0)->scrubbed.note, "no sound segment to be called corrupt");
+}
+
+static void a_failed_preparation_is_reported(struct stage *s)
+{
+	open_table(s, &(struct staging){ .brokers = 1, .rf = 1 }, "min.compaction.lag.ms=500");
+	append_apart(s, "A1");
+	append_apart(s, "A2");
+	run_until(s, 0, is_compacting);
+	starve(s, X, 0);
+	pass_ms(s, 1000);
+	expect(s, get_replica(s, 0)->compact->n_failures == 1, "one failure, and then a pause");
+}
+
 const struct scene task_scenes[] = {
+	{ "a_slow_scrub_is_overtaken_by_compaction", a_slow_scrub_is_overtaken_by_compaction },
+	{ "a_failed_preparation_is_reported", a_failed_preparation_is_reported },
 	{ "a_swap_is_interrupted", a_swap_is_interrupted },
 	{ "an_exchange_is_interrupted", an_exchange_is_interrupted },
 	{ "a_swap_copies_the_last_records", a_swap_copies_the_last_records },
