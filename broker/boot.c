@@ -32,6 +32,7 @@
 #include "broker/shard/tasks/dead_letter_faults.h"
 #include "broker/share/dead_letters.h"
 #include "broker/link/link.h"
+#include "broker/link/watchdog.h"
 #include "broker/mirror/bandwidth.h"
 #include "broker/mirror/fetchers.h"
 #include "broker/shard/dirs/dirs.h"
@@ -117,7 +118,8 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 		share_leaders_start(b->shards[i]);
 		shard_start(b->shards[i]);
 	}
-	p->link = ctllink_new(b->shards[0]);
+	p->watchdog = watchdog_new(b, p->watchdog_env);
+	p->link = ctllink_new(b->shards[0], p->watchdog);
 	b->ctl->on_envelope = envelope_handle;
 	p->checkpoints = checkpoints_new(b);
 	p->space = space_new(b, follow_report_space);
@@ -278,6 +280,7 @@ static void close_shards(struct boot *p, bool is_clean)
 	copy_pacing_stop(b->copy_pacing);
 	load_reporter_stop(b->load_reporter);
 	ctllink_free(p->link);
+	watchdog_free(p->watchdog);
 	for (int i = 0; i < b->n_shards; i++) {
 		shard_stop(b->shards[i]);
 		api_shard_stop(b->shards[i]);

@@ -31,6 +31,8 @@ struct boot {
 	const struct download_ops *download; /* set by main; NULL: no URL can be fetched */
 	struct listener *listeners[BROKER_LISTENERS_MAX];
 	struct ctllink *link;
+	struct env *watchdog_env; /* set by main: an actor that is no shard; NULL: no watchdog */
+	struct watchdog *watchdog;
 	struct checkpoints *checkpoints;
 	struct http_server *site; /* NULL: no http.listener */
 	struct space *space;

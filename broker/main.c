@@ -16,6 +16,7 @@
 #include "common/base/redact.h"
 #include "common/base/text.h"
 #include "common/env/files_posix.h"
+#include "common/env/files_watched.h"
 #include "common/env/options_file.h"
 #include "common/net/download.h"
 #include "common/net/loop.h"
@@ -177,10 +178,12 @@ static int set_up(struct process *p)
 {
 	const struct broker_conf *conf = &p->boot.conf;
 	struct env *env[BROKER_SHARDS_MAX];
+	const struct files_ops *files = files_watch_dirs(conf->dir, conf->n_dirs);
 	char why[1024] = "";
 	struct loops_options o = p->loops_options;
 
 	o.n_io_threads = conf->io_threads;
+	o.has_watchdog = true;
 	o.on_signal = on_signal;
 	o.arg = p;
 	if (loops_new(&o, &p->loops)) {
@@ -189,6 +192,9 @@ static int set_up(struct process *p)
 	}
 	for (int i = 0; i < o.n_actors; i++)
 		env[i] = loops_env(p->loops, i);
+	for (int i = 0; i <= o.n_actors; i++)
+		loops_env(p->loops, i)->files = files;
+	p->boot.watchdog_env = loops_env(p->loops, o.n_actors);
 	p->boot.broker.log_level = log_follow;
 	p->boot.broker.failed = on_failed;
 	p->boot.broker.failed_arg = p;

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #include "broker/link/link_priv.h"
+#include "broker/link/watchdog.h"
 #include "broker/shard/balance/disk_choices.h"
 #include "broker/shard/balance/load_reporter.h"
 #include "broker/shard/base/agreement.h"
@@ -63,7 +64,7 @@ static void on_shutdown_timer(void *arg);
 
 static const struct rpc_events events = { .up = on_up, .down = on_down, .push = on_push };
 
-struct ctllink *ctllink_new(struct shard *zero)
+struct ctllink *ctllink_new(struct shard *zero, struct watchdog *watchdog)
 {
 	struct ctllink *l = mem_alloc(sizeof(*l));
 
@@ -81,6 +82,7 @@ struct ctllink *ctllink_new(struct shard *zero)
 	list_init(&l->looks);
 	arena_init(&l->beat_arena, RPC_FRAME_MAX);
 	l->pulse = pulse_new(l->broker);
+	l->watchdog = watchdog;
 	l->isolation = isolation_new(zero);
 	timer_init(&l->retry, dial, l);
 	timer_init(&l->heartbeat, on_heartbeat_timer, l);
@@ -112,6 +114,7 @@ void ctllink_stop(struct ctllink *l)
 	ctllink_end_probes(l);
 	ctllink_look_end(l);
 	pulse_tell(l->pulse, NULL, -1);
+	watchdog_set_controller(l->watchdog, NULL, -1);
 	isolation_stop_checks(l->isolation);
 	l->rpc = NULL;
 	l->state = CTL_RESTING;
@@ -411,6 +414,7 @@ static void registered(void *arg, enum err e, const ProtobufCMessage *m)
 	log_info("controller", "registered", F_I64("broker_epoch", l->broker_epoch),
 		 F_Z("cluster_id", l->broker->cluster_id));
 	pulse_tell(l->pulse, &l->addr, l->broker_epoch);
+	watchdog_set_controller(l->watchdog, &l->addr, l->broker_epoch);
 	ctllink_up(l);
 	on_heartbeat_timer(l);
 }

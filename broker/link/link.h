@@ -12,7 +12,9 @@
 #include "broker/shard/base/shard.h"
 
 struct ctllink;
-struct ctllink *ctllink_new(struct shard *zero); /* the broker's `ctl` from then on */
+struct watchdog;
+/* The broker's `ctl` from then on. */
+struct ctllink *ctllink_new(struct shard *zero, struct watchdog *);
 void ctllink_free(struct ctllink *);
 void ctllink_start(struct ctllink *);
 /* Ends the connection; every question that waits fails now, later ones at once. */

@@ -35,6 +35,7 @@ struct ctllink {
 	struct controller_search *search; /* controller_probe.c */
 	struct list looks;     /* at other brokers, for the controller (peer_check.c) */
 	struct pulse *pulse;   /* NULL: one shard */
+	struct watchdog *watchdog; /* NULL: none */
 	struct isolation *isolation;
 	struct timer retry, heartbeat;
 	int64_t broker_epoch; /* -1 before the first registration */

@@ -11,12 +11,13 @@
 #include "broker/shard/partition_open.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/replication/succession.h"
+#include "common/meta/demotion.h"
 
 static void adopt(struct partition *, const struct image_topic *);
 static void follow(struct partition *);
 static void take_conf(struct partition *, const struct image_topic *);
 static void resolve_throttles(struct partition *, const struct image_topic *);
-static int32_t known_peers(const struct partition *, const struct image_ids *,
+static int32_t known_peers(const struct partition *, const struct image_partition *,
 			   struct replica_peer *);
 
 /* While it is opening nothing is done: partition_opened takes the newest image then. */
@@ -47,7 +48,7 @@ void partition_opened(struct partition *p)
 static void assign_role(struct partition *p, const struct image_partition *ip, int32_t leader)
 {
 	struct replica_peer known[REPLICAS_MAX];
-	int32_t n = known_peers(p, &ip->replicas, known);
+	int32_t n = known_peers(p, ip, known);
 
 	partition_step(
 		p, &(struct replica_event){ .kind = REPLICA_EV_ASSIGNED,
@@ -98,20 +99,25 @@ static void follow(struct partition *p)
 }
 
 /* What the image knows of the assignment's brokers: may they join, and with which epoch. */
-static int32_t known_peers(const struct partition *p, const struct image_ids *ids,
+static int32_t known_peers(const struct partition *p, const struct image_partition *ip,
 			   struct replica_peer *out)
 {
 	const struct image *im = p->shard->image;
+	const struct image_ids *ids = &ip->replicas;
 
 	ASSERT(ids->n <= REPLICAS_MAX);
 	for (int32_t i = 0; i < ids->n; i++) {
 		const struct image_broker *b = image_broker(im, ids->v[i]);
+		enum demotion demotion = demotion_of_replica(im, ip, ids->v[i]);
+
 		out[i] = (struct replica_peer){ .id = ids->v[i],
 						.broker_epoch = -1,
 						.log_end = -1,
 						.log_start = -1,
 						.leader_end_at_fetch = -1,
-						.eligible = image_broker_active(im, ids->v[i]),
+						.eligible = image_broker_active(im, ids->v[i]) &&
+							    demotion != DEMOTION_HUNG,
+						.is_demoted = demotion == DEMOTION_SLOW,
 						.alive_epoch = b ? b->epoch : -1 };
 	}
 	return ids->n;
@@ -124,7 +130,7 @@ void partition_refresh_brokers(struct partition *p)
 
 	if (!t)
 		return;
-	int32_t n = known_peers(p, &image_partition(t, p->number)->replicas, known);
+	int32_t n = known_peers(p, image_partition(t, p->number), known);
 	partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_BROKERS,
 						   .now_ms = env_mono_ms(p->shard->env),
 						   .brokers = { known, n } });

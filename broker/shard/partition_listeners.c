@@ -87,6 +87,14 @@ static void truncate_sharing(struct partition *p, int64_t offset)
 	stop_sharing(p, KERR_NOT_LEADER_OR_FOLLOWER);
 }
 
+/* With no replica to take over, a retry would only append the records twice.  A coordinator's
+ * writes fail when it loses the leadership. */
+static void fail_stalled_produces(struct partition *p)
+{
+	if (!p->coord && replica_isr_count(&p->replica) > 1)
+		delayed_produce_fail(p, KERR_NOT_LEADER_OR_FOLLOWER);
+}
+
 /* A woken fetch finds its error itself. */
 static void wake_fetches(struct partition *p, enum kerr e)
 {
@@ -138,6 +146,7 @@ const struct partition_listener partition_listeners[] = {
 	  .failed = stop_sharing,
 	  .closed = stop_sharing },
 	{ .lost_leadership = delayed_produce_fail,
+	  .stalled = fail_stalled_produces,
 	  .failed = delayed_produce_fail,
 	  .closed = delayed_produce_fail },
 	{ .lost_leadership = txn_verify_close, .closed = txn_verify_close },

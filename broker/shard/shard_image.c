@@ -19,6 +19,7 @@
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/tls/tls_overrides.h"
+#include "common/meta/demotion.h"
 #include "common/meta/replica_dirs.h"
 #include "common/meta/topic_diff.h"
 
@@ -136,6 +137,15 @@ static int32_t skip_shared(const struct meta_rows *before, const struct meta_row
 	return at;
 }
 
+/* A replica that is assigned to another log directory may gain or lose a demotion. */
+static void refresh_demotions(struct shard *s, const struct image_topic *t, int32_t n)
+{
+	struct partition *p = partition_find(s, t->id, n);
+
+	if (p && p->state == PARTITION_OPEN && demotion_affects_cluster(s->image))
+		partition_refresh_brokers(p);
+}
+
 static void adopt_topic(struct shard *s, const struct image_topic *was, const struct image_topic *t,
 			unsigned evidence)
 {
@@ -146,10 +156,11 @@ static void adopt_topic(struct shard *s, const struct image_topic *was, const st
 
 	for (int32_t n = 0; (n = skip_shared(known, t->partitions, n)) < t->n_partitions; n++) {
 		struct partition *p;
-		if (broker_shard(s->broker, t->id, n) != s ||
-		    (has_confs && is_as_it_was(was, t, n, s->broker->conf->node_id)))
+		if (broker_shard(s->broker, t->id, n) != s)
 			continue;
-		if (image_ids_has(&image_partition(t, n)->replicas, s->broker->conf->node_id))
+		if (has_confs && is_as_it_was(was, t, n, s->broker->conf->node_id))
+			refresh_demotions(s, t, n);
+		else if (image_ids_has(&image_partition(t, n)->replicas, s->broker->conf->node_id))
 			partition_assign(s, t, n);
 		else if ((p = partition_find(s, t->id, n)))
 			discard_replica(p, t, note_removal(s, DISCARD_REPLICA_MOVED, evidence),
@@ -257,7 +268,8 @@ bool shard_is_in_service(const struct shard *s)
 static bool is_same_broker(const struct image_broker *a, const struct image_broker *b)
 {
 	return a->id == b->id && a->epoch == b->epoch && uuid_eq(a->incarnation, b->incarnation) &&
-	       a->is_fenced == b->is_fenced &&
+	       a->is_fenced == b->is_fenced && a->demoted_dirs == b->demoted_dirs &&
+	       a->hung_dirs == b->hung_dirs &&
 	       a->in_controlled_shutdown == b->in_controlled_shutdown;
 }
 

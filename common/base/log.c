@@ -39,6 +39,7 @@ static struct {
 	_Atomic bool is_holding;
 	struct repeats repeats;
 } out = { .level = LOG_INFO };
+static _Thread_local bool is_muted;
 
 static void put_time(struct text *);
 static void put_field(struct text *, const struct log_field *);
@@ -70,6 +71,11 @@ enum log_level log_effective_level(int area)
 
 	return (enum log_level)(own ? own - 1
 				    : atomic_load_explicit(&out.level, memory_order_relaxed));
+}
+
+void log_mute_thread(void)
+{
+	is_muted = true;
 }
 
 void log_set_name(const char *node)
@@ -106,7 +112,7 @@ void log_write(enum log_level level, const char *sub, const char *msg, const str
 	for (int i = 0; i < n; i++)
 		put_field(&t, &f[i]);
 	keep(&t);
-	if ((int)level > shown ||
+	if ((int)level > shown || is_muted ||
 	    (!out.sink && level <= LOG_WARN && shown < LOG_DEBUG && !pass(&t, skip, msg)))
 		return;
 	line[t.n++] = '\n';

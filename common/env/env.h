@@ -48,8 +48,9 @@ enum job_priority {
 	JOB_URGENT,     /* syncs, and other work that writes wait for */
 	JOB_READ,       /* reads of cold data for a request */
 	JOB_BACKGROUND, /* no request waits for it; its threads have a low CPU priority */
+	JOB_PROBE,      /* measures the disk, so it waits for no other job */
 };
-#define JOB_PRIORITIES 3
+#define JOB_PRIORITIES 4
 
 /* work() runs on some thread of the io pool (in the simulator: later) and may make file calls;
  * done() then runs on the submitting actor's thread.  The job is the submitter's memory. */
@@ -99,6 +100,10 @@ struct file_name { /* what files->list hands out */
 	bool is_dir;
 	int64_t size_bytes;
 	bool has_room; /* reserved behind its end, and not given back */
+};
+struct disk_activity {
+	int64_t oldest_ms;      /* the age of the oldest call in progress; 0: there is none */
+	int64_t bytes, n_syncs; /* totals: written or loaded; completed */
 };
 
 /* Every call may block; each reports ERR_IO or ERR_NOSPACE after logging path and errno; those
@@ -156,6 +161,11 @@ struct files_ops {
 	void (*file_id)(struct env *, const char *path, struct uuid *);
 	/* May every user of the machine read it?  For files with a secret.  NULL: no. */
 	bool (*is_open_to_all)(struct env *, const char *path);
+	/* Overwrites the file's first byte and syncs it.  Logs nothing, and a full disk is no
+	 * error.  This and the next are for a broker's watchdog, and NULL elsewhere. */
+	enum err (*probe)(struct file *);
+	/* Never blocks.  A call counts as begun at the now_ms of the last observation before it. */
+	void (*observe)(struct env *, int disk, int64_t now_ms, struct disk_activity *);
 };
 struct file *file_get(struct file *);
 void file_put(struct file *); /* any thread; NULL is fine */
@@ -228,6 +238,10 @@ struct peers_ops {
 	/* No clients come here: it may have some of the last descriptors, which are kept from
 	 * clients.  On the actor that listened, right after listen; NULL: there is no limit. */
 	void (*listen_for_peers)(struct listener *);
+	/* On any actor.  True: ends the connections of the listeners that have this arg, even if
+	 * their actors are blocked, and new ones until a call with false.  Repeat it while the
+	 * listening actor may be blocked. */
+	void (*reject_all)(struct env *, const void *arg, bool);
 	/* Descriptors in use, about, and with how many callers are turned away; NULL: there is no
 	 * limit. */
 	void (*room)(struct env *, int64_t *used, int64_t *used_max);

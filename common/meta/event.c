@@ -221,6 +221,10 @@ static bool tell_broker_change(struct telling *t, const Weir__BrokerChangeRecord
 	t->out->cause = b->reason;
 	if (b->has_held)
 		t->out->change = b->held ? "fenced and held" : "fence lifted";
+	else if (b->has_demoted_dirs)
+		t->out->change = b->hung_dirs      ? "disk demoted: hung"
+				 : b->demoted_dirs ? "disk demoted: slow or recovering"
+						   : "disk restored";
 	else if (b->has_drained)
 		t->out->change =
 			b->drained ? "drained: gets no new replicas" : "gets replicas again";

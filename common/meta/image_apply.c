@@ -17,6 +17,7 @@
 
 static enum err apply_broker(struct image *, const Weir__BrokerRecord *);
 static enum err apply_broker_change(struct image *, const Weir__BrokerChangeRecord *);
+static void end_demotions(struct image *);
 static enum err apply_broker_remove(struct image *, const Weir__BrokerRemoveRecord *);
 static enum err apply_replica_dirs(struct image *, const Weir__ReplicaDirsRecord *);
 static enum err apply_answer(struct image *, const Weir__AnswerRecord *);
@@ -55,6 +56,7 @@ enum err image_apply(struct image *im, const Weir__MetadataRecord *r)
 		im->controller = r->leader->controller;
 		im->controller_epoch = r->leader->epoch;
 		history_apply(&im->history, r->leader);
+		end_demotions(im);
 		return ERR_OK;
 	case WEIR__METADATA_RECORD__BODY_NOOP:
 		return deleted_cuts_apply(&im->deleted_cuts,
@@ -161,6 +163,8 @@ static enum err apply_broker(struct image *im, const Weir__BrokerRecord *r)
 	b->is_held = r->has_held && r->held;
 	b->lacks_dirs = r->has_lacks_dirs && r->lacks_dirs;
 	b->assigns_dirs = r->assigns_dirs;
+	b->demoted_dirs = r->demoted_dirs;
+	b->hung_dirs = r->hung_dirs & r->demoted_dirs;
 	b->knows_mirrors = r->knows_mirrors;
 	b->retention = retention_conf_read(r->retention);
 	set_endpoints(b, r->endpoints, r->n_endpoints);
@@ -208,9 +212,24 @@ static enum err apply_broker_change(struct image *im, const Weir__BrokerChangeRe
 		b->is_held = r->held;
 	if (r->has_drained)
 		b->is_drained = r->drained;
+	if (r->has_demoted_dirs) {
+		b->demoted_dirs = r->demoted_dirs;
+		b->hung_dirs = r->hung_dirs & r->demoted_dirs;
+	}
 	if (r->n_log_dirs > 0)
 		set_log_dirs(b, r->log_dirs, r->n_log_dirs);
 	return ERR_OK;
+}
+
+/* They last for one term: see demotion.h. */
+static void end_demotions(struct image *im)
+{
+	for (int32_t i = 0; i < im->n_brokers; i++)
+		if (im->brokers[i]->demoted_dirs != 0) {
+			struct image_broker *b = broker_own(im, i);
+
+			b->demoted_dirs = b->hung_dirs = 0;
+		}
 }
 
 static enum err apply_broker_remove(struct image *im, const Weir__BrokerRemoveRecord *r)

@@ -172,6 +172,9 @@ static void dump_broker(struct dump *d, const struct image_broker *b)
 	r.held = b->is_held;
 	r.has_drained = b->is_drained;
 	r.drained = b->is_drained;
+	r.has_demoted_dirs = r.has_hung_dirs = b->demoted_dirs != 0;
+	r.demoted_dirs = b->demoted_dirs;
+	r.hung_dirs = b->hung_dirs;
 	r.has_lacks_dirs = r.lacks_dirs = b->lacks_dirs;
 	r.has_assigns_dirs = r.assigns_dirs = b->assigns_dirs;
 	r.has_knows_mirrors = r.knows_mirrors = b->knows_mirrors;

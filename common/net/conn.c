@@ -341,6 +341,7 @@ static void detach(struct conn *c)
 	if (c->fd >= 0) {
 		watch(&c->read_event, &c->reading, false);
 		watch(&c->write_event, &c->writing, false);
+		inbound_remove_socket(l->group->inbound, c->fd);
 		close(c->fd);
 		c->fd = -1;
 	}
@@ -472,6 +473,11 @@ static void net_local_addr(const struct conn *c, struct peer_addr *out)
 	addr_of_sock(&s, out);
 }
 
+static void net_reject_all(struct env *env, const void *arg, bool rejects)
+{
+	inbound_reject_all(loop_of(env)->group->inbound, rejects ? arg : NULL);
+}
+
 /* ---- moving ---------------------------------------------------------------------------------- */
 
 /* Leaves at the end of the turn: the caller may be a frame event that conn_read is about to
@@ -521,6 +527,7 @@ const struct peers_ops net_peers = {
 	.listen = listener_open,
 	.unlisten = listener_close,
 	.listen_for_peers = listener_for_peers,
+	.reject_all = net_reject_all,
 	.room = listener_room,
 	.dial = dial_conn,
 	.bind = net_bind,

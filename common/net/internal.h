@@ -6,6 +6,7 @@
  * of the turn, so that callers up the stack may still look at its state. */
 #pragma once
 #include "common/net/iopool.h"
+#include "common/net/inbound.h"
 #include "common/net/loop.h"
 #include "common/net/mailbox.h"
 #include <event2/event.h>
@@ -57,6 +58,7 @@ struct loops {
 	int n;
 	struct iopool *pool;
 	struct resolver *resolver;
+	struct inbound *inbound;
 	uintptr_t *threads; /* pthread_t of actors 1.. */
 	int signal_fd;
 	_Atomic bool stopping;

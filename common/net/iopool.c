@@ -104,7 +104,8 @@ static void run_first_job(struct queue *q)
 
 static void *serve_queue(void *arg)
 {
-	static const char *const names[JOB_PRIORITIES] = { "io", "io-read", "io-patient" };
+	static const char *const names[JOB_PRIORITIES] = { "io", "io-read", "io-patient",
+							   "io-probe" };
 	struct queue *q = arg;
 
 	pthread_setname_np(pthread_self(), names[q->priority]);
@@ -152,6 +153,8 @@ static struct queue *choose_queue(struct iopool *p, const struct job *j)
 	struct queue *q = &p->queues[j->disk][j->priority];
 	int n_max = j->priority == JOB_BACKGROUND ? IOPOOL_BACKGROUND_JOBS : p->queue_threads_max;
 
+	if (j->priority == JOB_PROBE)
+		n_max = 1;
 	if (q->n_threads <= q->n_queued + q->n_running && q->n_threads < n_max)
 		(void)add_thread(q);
 	return q->n_threads > 0 ? q : get_general_queue(p);
@@ -169,7 +172,7 @@ enum err iopool_new(int n_threads, struct iopool **out)
 	pthread_mutex_init(&p->lock, NULL);
 	pthread_cond_init(&p->idle, NULL);
 	for (int disk = 0; disk <= DISKS_MAX; disk++)
-		for (enum job_priority i = JOB_URGENT; i <= JOB_BACKGROUND; i++) {
+		for (enum job_priority i = JOB_URGENT; i <= JOB_PROBE; i++) {
 			struct queue *q = &p->queues[disk][i];
 
 			*q = (struct queue){ .pool = p, .disk = disk, .priority = i };

@@ -82,6 +82,7 @@ enum err listener_open(struct env *env, const struct peer_addr *addr,
 	l->arg = arg;
 	timer_init(&l->retry, on_retry, l);
 	list_push_back(&l->loop->listeners, &l->in_loop);
+	inbound_add_listener(l->loop->group->inbound, fd, arg);
 	event_assign(&l->event, l->loop->base, fd, EV_READ | EV_PERSIST, on_readable, l);
 	event_add(&l->event, NULL);
 	struct sockaddr_storage bound = { 0 };
@@ -155,6 +156,7 @@ void listener_close(struct listener *l)
 	atomic_store(&l->closed, true);
 	event_del(&l->event);
 	timer_clear(&l->loop->env, &l->retry);
+	inbound_remove_socket(l->loop->group->inbound, l->fd);
 	close(l->fd);
 	if (l->spare_fd >= 0)
 		close(l->spare_fd);
@@ -177,8 +179,10 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
 		if (got >= 0) {
 			if (is_reserved(l, got))
 				turn_away(l, got);
-			else
+			else if (inbound_add_conn(l->loop->group->inbound, got, l->arg))
 				hand_over(l, got);
+			else
+				close(got);
 			continue;
 		}
 		if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)
@@ -260,7 +264,7 @@ static void hand_over(struct listener *l, int fd)
 static struct loop *least_loaded(struct listener *l)
 {
 	const struct loops *g = l->loop->group;
-	uint32_t n = (uint32_t)g->n;
+	uint32_t n = (uint32_t)g->options.n_actors;
 	struct loop *best = NULL;
 	int least = 0;
 	for (uint32_t i = 0; i < n; i++) {
@@ -282,6 +286,7 @@ static void take_over(struct mail *m)
 	struct listener *l = h->listener;
 	atomic_fetch_sub_explicit(&h->to->n_conns, 1, memory_order_relaxed);
 	if (atomic_load(&l->closed)) {
+		inbound_remove_socket(h->to->group->inbound, h->fd);
 		close(h->fd);
 	} else {
 		struct conn *c = conn_new(h->to, h->fd, CONN_OPEN);

@@ -10,6 +10,7 @@
  * Sleeping and waking is the mailbox's business (mailbox.h). */
 #include "common/net/internal.h"
 #include "common/base/log.h"
+#include "common/base/log_level.h"
 #include "common/env/files_posix.h"
 #include "common/net/resolver.h"
 #include <errno.h>
@@ -58,9 +59,10 @@ enum err loops_new(const struct loops_options *options, struct loops **out)
 	ASSERT(options->n_actors > 0);
 	struct loops *g = mem_alloc(sizeof(*g));
 	g->options = *options;
-	g->n = options->n_actors;
+	g->n = options->n_actors + options->has_watchdog;
 	g->signal_fd = -1;
 	g->resolver = resolver_new();
+	g->inbound = inbound_new();
 	g->v = mem_alloc((size_t)g->n * sizeof(g->v[0]));
 	g->threads = mem_alloc((size_t)g->n * sizeof(g->threads[0]));
 	struct loops_options *o = &g->options;
@@ -96,6 +98,7 @@ void loops_free(struct loops *g)
 			loop_free(g->v[i]);
 	}
 	resolver_free(g->resolver);
+	inbound_free(g->inbound);
 	/* Only now: a frame may lie in a buf that is at home with another actor. */
 	for (int i = 0; i < g->n; i++) {
 		if (!g->v[i])
@@ -279,7 +282,10 @@ static void *thread_main(void *arg)
 	struct loop *l = arg;
 	char name[16];
 	snprintf(name, sizeof(name), "actor-%d", l->env.id % 10000);
-	pthread_setname_np(pthread_self(), name);
+	bool is_watchdog = l->env.id == l->group->options.n_actors;
+	pthread_setname_np(pthread_self(), is_watchdog ? "watchdog" : name);
+	if (is_watchdog)
+		log_mute_thread();
 	run(l);
 	return NULL;
 }

@@ -17,6 +17,7 @@
 struct loops;
 struct loops_options {
 	int n_actors;
+	bool has_watchdog;        /* one more actor, the last: it gets no connections and no log */
 	int n_io_threads;         /* 0: the default, 4 */
 	uint64_t seed;            /* 0: from the kernel */
 	size_t bufs_keep_bytes;   /* per actor, bufpool_new; 0: the default, 32 MiB */

@@ -9,6 +9,7 @@
 #include "controller/core/ctl.h"
 
 #include "common/meta/producer_id_range.h"
+#include "controller/core/ctl_demote.h"
 #include "controller/core/ctl_dirs.h"
 #include "controller/core/ctl_mirror.h"
 #include "controller/core/decide.h"
@@ -26,6 +27,8 @@ static void (*const families[])(struct ctl_result *, const struct ctl_cmd *) = {
 	[CTL_UNREGISTER] = decide_unregister,
 	[CTL_HOLD] = decide_hold,
 	[CTL_DRAIN] = decide_drain,
+	[CTL_DEMOTE_DIRS] = decide_demote_dirs,
+	[CTL_RELIEVE_DEMOTED] = decide_relieve_demoted,
 	[CTL_FENCE] = decide_fence,
 	[CTL_UNFENCE] = decide_unfence,
 	[CTL_BEGIN_SHUTDOWN] = decide_begin_shutdown,
@@ -148,6 +151,7 @@ static void decide_activate(struct ctl_result *r, const struct ctl_cmd *cmd)
 	history_begin_term(r->ctl->image, cmd->seed, r->arena, m);
 	emit(r, WEIR__METADATA_RECORD__BODY_LEADER)->leader = m;
 	write_first_features(r);
+	renew_demotions(r);
 }
 
 static void decide_set_voters(struct ctl_result *r, const struct ctl_cmd *cmd)

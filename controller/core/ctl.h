@@ -48,6 +48,8 @@ enum ctl_kind {
 	CTL_UNREGISTER,
 	CTL_HOLD,                /* an operator fences it, or lets it in again */
 	CTL_DRAIN,               /* an operator wants nothing new on it, or wants it back */
+	CTL_DEMOTE_DIRS,         /* sets which log directories of a broker are demoted */
+	CTL_RELIEVE_DEMOTED,     /* moves leaders off them, and hung replicas out of ISRs */
 	CTL_FENCE,               /* connection closed, silent, or it asked to be */
 	CTL_UNFENCE,
 	CTL_BEGIN_SHUTDOWN,      /* controlled: out of every ISR, leads nothing */
@@ -107,6 +109,11 @@ struct ctl_cmd {
 			int64_t epoch;
 			const char *reason;
 		} broker;                        /* fence, unfence, begin shutdown */
+		struct {
+			int32_t broker;
+			uint32_t demoted_dirs, hung_dirs;
+			const char *reason;
+		} demote;
 		const Weir__UnregisterBroker *unregister;
 		const Weir__HoldBroker *hold;
 		const Weir__DrainBroker *drain;

@@ -4,6 +4,7 @@
  * replica until all targets are in sync, and is cancelled only while no added replica is in sync,
  * so it never makes an ISR smaller.  An order that no longer fits its partition is skipped. */
 #include "controller/core/balance/executor.h"
+#include "common/meta/demotion.h"
 #include "controller/core/decide.h"
 
 static Weir__BalancerRecord *emit_balancer(struct ctl_result *r, bool is_paused, bool is_applying,
@@ -43,7 +44,7 @@ static void replace_replica(struct ctl_result *r, struct election e, const struc
 	struct reassignment x;
 
 	if (!image_ids_has(&targets, o->from) || image_ids_has(&targets, o->to) ||
-	    !image_broker_active(e.image, o->to))
+	    !image_broker_active(e.image, o->to) || demotion_affects_broker(e.image, o->to))
 		return;
 	for (int32_t i = 0; i < targets.n; i++)
 		if (targets.v[i] == o->from)
@@ -82,7 +83,7 @@ static void move_leader(struct ctl_result *r, struct election e, const struct ba
 	struct reassignment x = { .replicas = p->replicas };
 
 	if (image_is_moving(p) || !image_ids_has(&p->isr, o->to) ||
-	    !image_broker_active(e.image, o->to))
+	    !image_broker_active(e.image, o->to) || demotion_affects_broker(e.image, o->to))
 		return;
 	for (int32_t i = 0; i < x.replicas.n; i++)
 		if (x.replicas.v[i] == o->to)

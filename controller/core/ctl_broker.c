@@ -230,6 +230,11 @@ static void write_registration(struct ctl_result *r, const Weir__RegisterBroker 
 	rec->fenced = same == NULL || same->is_fenced;
 	rec->in_controlled_shutdown = same != NULL && same->in_controlled_shutdown;
 	rec->has_held = rec->held = old != NULL && old->is_held;
+	if (same != NULL && same->demoted_dirs != 0) {
+		rec->has_demoted_dirs = rec->has_hung_dirs = true;
+		rec->demoted_dirs = same->demoted_dirs;
+		rec->hung_dirs = same->hung_dirs;
+	}
 	rec->has_lacks_dirs = rec->lacks_dirs =
 		same != NULL ? same->lacks_dirs : old != NULL && lacks_dirs(m, old);
 	rec->has_vouched_epoch = true;

@@ -4,6 +4,7 @@
  * All of them fill in a struct election and call elect(); what differs is the kind and who is
  * told. */
 #include "controller/core/decide.h"
+#include "common/meta/demotion.h"
 #include "common/meta/replica_dirs.h"
 
 struct verdict {
@@ -207,8 +208,9 @@ static struct verdict elect_one(struct ctl_result *r, const struct image_topic *
 		return (struct verdict){
 			KERR_PREFERRED_LEADER_NOT_AVAILABLE,
 			zprintf(r, "Broker %d, the preferred replica, is %s.", p->replicas.v[0],
-				image_broker_active(im, p->replicas.v[0]) ? "not in sync"
-									  : "not available")
+				!image_broker_active(im, p->replicas.v[0])     ? "not available"
+				: demotion_of_replica(im, p, p->replicas.v[0]) ? "on a demoted disk"
+									       : "not in sync")
 		};
 	if (type == 1 && x.to.leader < 0)
 		return (struct verdict){ KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE,

@@ -9,6 +9,7 @@
  *   INELIGIBLE_REPLICA        a member is fenced, shutting down or a new process (KIP-841, KIP-903)
  *   INVALID_REQUEST           a bug of the leader's */
 #include "common/base/uuid_pb.h"
+#include "common/meta/demotion.h"
 #include "controller/core/ctl_dirs.h"
 #include "controller/core/ctl_cuts.h"
 #include "controller/core/decide.h"
@@ -173,6 +174,9 @@ static enum kerr check_members(const struct image *im, const struct image_partit
 			MARK(fenced_broker_asked_into_an_isr);
 			return KERR_INELIGIBLE_REPLICA;
 		}
+		if (!image_ids_has(&p->isr, member->id) &&
+		    demotion_of_replica(im, p, member->id) == DEMOTION_HUNG)
+			return KERR_INELIGIBLE_REPLICA;
 		if (member->has_broker_epoch && member->broker_epoch != -1 &&
 		    member->broker_epoch != b->epoch) {
 			MARK(earlier_life_asked_into_an_isr_KIP_903);

@@ -7,7 +7,7 @@
  *      ISR to be stays eligible, but for one that may have lost records; else nobody is
  *   3. a leader from the ISR, or from the ELR if the ISR is empty: the preferred one if that was
  *      asked for, else the present one, else the first of the assignment, each only if it is alive,
- *      not leaving, not shutting down.  From the ELR: it is the ISR now
+ *      not leaving, not shutting down.  Demoted ones come last.  From the ELR: it is the ISR now
  *   4. nobody, and ISR and ELR are empty: the last known leader; or, if the kind is UNCLEAN, the
  *      first of the assignment that is alive.  Alone in the ISR and marked as recovering, so that
  *      it stays alone until it has made its log good
@@ -18,6 +18,7 @@
 #include "controller/core/election.h"
 
 #include "common/base/mark.h"
+#include "common/meta/demotion.h"
 #include "common/meta/replica_dirs.h"
 
 static void begin_reassignment(struct image_partition *, const struct reassignment *);
@@ -199,19 +200,27 @@ static void compare(const struct election *e, const struct image_partition *was,
 	to->leader_epoch += (out->changed & ELECTED_LEADER) != 0;
 }
 
+static enum demotion find_demotion(const struct election *e, int32_t broker)
+{
+	return demotion_of_replica(e->image, image_partition(e->topic, e->partition), broker);
+}
+
 /* Staying with the present leader avoids an epoch, and with it a truncation round
  * of the followers. */
 static int32_t choose_clean(const struct election *e, const struct image_partition *to)
 {
-	if (e->kind == ELECT_PREFERRED && is_valid(e, to, to->replicas.v[0])) {
+	if (e->kind == ELECT_PREFERRED && is_valid(e, to, to->replicas.v[0]) &&
+	    find_demotion(e, to->replicas.v[0]) == DEMOTION_NONE) {
 		MARK(preferred_leader);
 		return to->replicas.v[0];
 	}
 	if (to->leader >= 0 && is_valid(e, to, to->leader))
 		return to->leader;
-	for (int32_t i = 0; i < to->replicas.n; i++)
-		if (is_valid(e, to, to->replicas.v[i]))
-			return to->replicas.v[i];
+	for (enum demotion d = DEMOTION_NONE; d <= DEMOTION_HUNG; d++)
+		for (int32_t i = 0; i < to->replicas.n; i++)
+			if (is_valid(e, to, to->replicas.v[i]) &&
+			    find_demotion(e, to->replicas.v[i]) == d)
+				return to->replicas.v[i];
 	return -1;
 }
 

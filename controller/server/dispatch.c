@@ -9,6 +9,7 @@
 #include "common/wire/kerr.h"
 #include "controller/server/balancer/balancer.h"
 #include "controller/server/balancer/load_store.h"
+#include "controller/server/broker_disks.h"
 #include "controller/server/kafka_port.h"
 #include "controller/server/link.h"
 #include "controller/server/quorum/quorum_reach.h"
@@ -162,6 +163,7 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_LOOKED:
 	case WEIR__REQUEST__BODY_ENVELOPE_RESPONSE:
 	case WEIR__REQUEST__BODY_PULSE:
+	case WEIR__REQUEST__BODY_DISK_REPORT:
 	case WEIR__REQUEST__BODY_HELLO:
 	case WEIR__REQUEST__BODY_RAFT:
 	case WEIR__REQUEST__BODY_PROVE:
@@ -235,6 +237,8 @@ static void session_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 		kafka_port_take_response(s, q->envelope_response);
 	else if (q->body_case == WEIR__REQUEST__BODY_PULSE)
 		take_pulse(s, q);
+	else if (q->body_case == WEIR__REQUEST__BODY_DISK_REPORT)
+		broker_disks_take_report(s, q->disk_report);
 	else if (q->body_case == WEIR__REQUEST__BODY_HELLO && s->link != NULL)
 		refuse_hello(s, q->hello);
 	else if (q->body_case == WEIR__REQUEST__BODY_HELLO)

@@ -7,6 +7,7 @@
 #include "common/env/tls.h"
 #include "common/meta/health/settings.h"
 #include "controller/server/balancer/balancer.h"
+#include "controller/server/disk_status.h"
 #include "controller/server/link.h"
 
 #define REFUSAL_MS 15000 /* a refused node retries within 10 s */
@@ -101,6 +102,7 @@ Weir__NodeFindings *controller_collect_findings(struct node *n, struct arena *me
 	quorum_merge_findings(n->quorum, mem, all);
 	check_refusals(n, mem, all);
 	check_settings(n, mem, all);
+	disk_status_add_findings(n, mem, all);
 	balancer_add_findings(n, mem, all);
 	return all;
 }

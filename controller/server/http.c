@@ -12,6 +12,7 @@
 #include "common/web/prom.h"
 #include "common/web/state.h"
 #include "controller/server/balancer/balancer.h"
+#include "controller/server/disk_status.h"
 #include "controller/server/kafka_port.h"
 
 #define RATES_MS 10000 /* rates are those of at least so long, once the process is as old */
@@ -235,6 +236,7 @@ static void answer_metrics(struct controller_http *s, struct http_ask *a)
 	put_rates(&w, s);
 	put_tally(&w, n);
 	balancer_put_metrics(n, &w);
+	disk_status_put_metrics(n, &w);
 	loop_watch_metrics(&w, &s->watch, 1);
 	if (n->is_active)
 		put_health(&w, n);

@@ -335,7 +335,8 @@ static void send_answer(struct session *s, const Weir__HeartbeatAnswer *a)
 	(void)rpc_push(s->rpc, &out.base);
 }
 
-/* Fenced brokers do not count: clients are not sent to them. */
+/* Fenced brokers do not count: clients are not sent to them.  Nor do those with a hung disk, which
+ * may never finish opening a log. */
 bool links_applied(struct node *n, int64_t end, int32_t but)
 {
 	const struct image *im = n->stable;
@@ -344,7 +345,8 @@ bool links_applied(struct node *n, int64_t end, int32_t but)
 		const struct image_broker *b = im->brokers[i];
 		const struct link *l = link_of(n, b->id);
 
-		if (!b->is_fenced && b->id != but && (l == NULL || l->applied < end))
+		if (!b->is_fenced && b->hung_dirs == 0 && b->id != but &&
+		    (l == NULL || l->applied < end))
 			return false;
 	}
 	return true;

@@ -39,6 +39,8 @@ struct node_options {
 	int64_t session_timeout_ms, stall_max_ms; /* silence until a broker is fenced: suspect.h */
 	int64_t disconnect_grace_ms;             /* from its connection's end until then */
 	int64_t clock_tolerance_ms;
+	bool demotion_enable;
+	int64_t disk_slow_ms;
 	bool rebalance_enable;
 	int64_t rebalance_interval_ms, unclean_interval_ms;
 	struct str secret_file;                  /* empty: none */
@@ -71,6 +73,7 @@ struct node {
 	int64_t started_us, n_unclean;
 	struct node_counters tally;
 	struct node_clocks clocks;
+	struct broker_disks *disks;              /* broker_disks.h; NULL unless it is active */
 	struct load_store *loads;                /* balancer/; NULL unless it is active */
 	struct balancer *balancer;               /* balancer/; NULL until it is first active */
 	struct refusals refusals;

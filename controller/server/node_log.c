@@ -77,6 +77,11 @@ static void log_broker_change(const struct image *before, const Weir__BrokerChan
 			led += image_partition(image_topic_at(before, i), p)->leader < 0;
 	if (m->has_held && !m->held)
 		log_info("controller", "broker's operator fence lifted", F_I64("broker", m->id));
+	else if (m->has_demoted_dirs)
+		log_warn_if(m->demoted_dirs != 0, "controller",
+			    m->demoted_dirs ? "a broker's disk is demoted"
+					    : "a broker's disks are restored",
+			    F_I64("broker", m->id), F_Z("reason", m->reason));
 	else if (m->has_fenced && m->fenced)
 		log_warn_if(!is_planned, "controller", "broker fenced", F_I64("broker", m->id),
 			    F_Z("reason", m->reason), F_I64("leaderless_partitions", led));

@@ -106,6 +106,12 @@ static const struct conf_row own[] = {
 	       "How long a broker may stall.  A broker that is silent for longer is fenced before "
 	       "its session expires if other brokers get no response from it either.",
 	       "100|1000|60000"),
+	FLAG("disk.demotion.enable", demotion_enable, "true",
+	     "Whether replicas on a slow or hung disk give up leadership and leave the ISR."),
+	NUMBER("disk.slow.min.ms", NULL, CONF_I64, disk_slow_ms, 1, INT32_MAX, "50",
+	       "A broker's disk that syncs a small write faster than this is never slow, however "
+	       "fast the other brokers' disks are.",
+	       "5|50|1000"),
 	NUMBER("cluster.clock.tolerance.ms", NULL, CONF_I64, clock_tolerance_ms, 1000,
 	       INT64_MAX / 4, "30000",
 	       "A broker whose clock is further than this from that of the majority of the nodes "
@@ -226,6 +232,8 @@ enum err options_resolve(struct options *o, struct resolved *out, char *why, siz
 		.session_timeout_ms = o->session_timeout_ms,
 		.disconnect_grace_ms = o->disconnect_grace_ms,
 		.stall_max_ms = o->stall_max_ms,
+		.demotion_enable = o->demotion_enable,
+		.disk_slow_ms = o->disk_slow_ms,
 		.clock_tolerance_ms = o->clock_tolerance_ms,
 		.rebalance_enable = o->rebalance_enable,
 		.rebalance_interval_ms = o->rebalance_interval_s * 1000,

@@ -14,6 +14,8 @@ struct options {
 	int64_t session_timeout_ms, disconnect_grace_ms, stall_max_ms, election_ms;
 	int64_t rebalance_interval_s, unclean_interval_ms, snapshot_bytes, clock_tolerance_ms;
 	bool rebalance_enable, delete_topic_enable, secret_required;
+	bool demotion_enable;
+	int64_t disk_slow_ms;
 	int32_t num_partitions, replication_factor, min_insync;
 	struct topic_conf topic;
 	struct tls_conf tls; /* of listeners that say nothing of their own */

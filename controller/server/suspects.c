@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "common/base/log.h"
+#include "controller/server/broker_disks.h"
 #include "controller/server/link.h"
 
 #define TICK_US 100000
@@ -23,6 +24,11 @@ static bool is_judged(const struct link *);
 static void ask_others(const struct link *);
 static void give_up(struct link *);
 
+static void submit_demotion(struct node *n, const struct ctl_cmd *cmd)
+{
+	(void)node_submit(n, cmd, &(struct asked_by){ 0 });
+}
+
 /* A controller that has just become active waits for brokers that may have gone with the last. */
 void suspects_begin(struct node *n)
 {
@@ -31,6 +37,7 @@ void suspects_begin(struct node *n)
 	MAP_FOR (slot, &n->links)
 		suspect_init(&((struct link *)slot->value)->suspect, USUAL_BEAT_MS * 1000,
 			     n->options->stall_max_ms * 1000, now_us);
+	broker_disks_start(n, submit_demotion);
 	timer_init(&n->suspects, on_tick, n);
 	n->env->ops->timer_set(n->env, &n->suspects, now_us + TICK_US);
 }
@@ -38,6 +45,7 @@ void suspects_begin(struct node *n)
 void suspects_end(struct node *n)
 {
 	timer_clear(n->env, &n->suspects);
+	broker_disks_stop(n);
 }
 
 /* An older broker does not say; only its session timeout ends it. */
@@ -77,6 +85,7 @@ static void on_tick(void *arg)
 		}
 		next_us = i64_min(next_us, suspect_due_us(&l->suspect));
 	}
+	broker_disks_judge_all(n);
 	n->env->ops->timer_set(n->env, &n->suspects, i64_max(next_us, now_us + 1000));
 }
 

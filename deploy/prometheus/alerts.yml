@@ -86,6 +86,13 @@ groups:
         annotations:
           summary: "{{ $value }} voting controllers are unreachable"
           next: weir quorum describe
+      - alert: WeirDiskSlow
+        expr: max by (cluster, broker, dir) (weir_disk_state) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.dir }} on broker {{ $labels.broker }} is slow or hangs"
+          next: weir cluster health
       - alert: WeirDiskFillsUp
         expr: predict_linear(weir_log_dir_free_bytes[1h], 4 * 3600) < 0 or weir_log_dir_free_bytes / weir_log_dir_size_bytes < 0.1
         for: 15m

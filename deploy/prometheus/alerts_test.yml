@@ -59,6 +59,7 @@ tests:
     input_series:
       - {series: 'weir_log_dir_full{instance="b1", dir="/data"}', values: "0 1"}
       - {series: 'kafka_log_logmanager_offlinelogdirectorycount{instance="b2"}', values: "0 1"}
+      - {series: 'weir_disk_state{instance="c1", broker="3", dir="/data"}', values: "0 2 1"}
       # /slow loses 1 % in an hour, /fast a quarter; /small has little left
       - {series: 'weir_log_dir_free_bytes{instance="b1", dir="/slow"}', values: "600000-100x90"}
       - {series: 'weir_log_dir_free_bytes{instance="b1", dir="/fast"}', values: "600000-4000x90"}
@@ -81,6 +82,13 @@ tests:
             exp_annotations:
               summary: "1 log directories of b2 have failed"
               next: weir brokers logdirs
+      - eval_time: 2m
+        alertname: WeirDiskSlow
+        exp_alerts:
+          - exp_labels: {severity: warning, broker: "3", dir: /data}
+            exp_annotations:
+              summary: "The disk of /data on broker 3 is slow or hangs"
+              next: weir cluster health
       - eval_time: 80m
         alertname: WeirDiskFillsUp
         exp_alerts:

@@ -222,6 +222,25 @@ def tampered(pid, calls, how):
 
 
 @test
+def a_leader_whose_writes_hang_sends_its_clients_away():
+    require_tools("strace")
+    with Cluster() as c:
+        c.create("t", [[1, 2, 3]])
+        p = producer(c, enable_idempotence=True, socket_timeout_ms=300000, request_timeout_ms=300000,
+                     message_timeout_ms=300000)
+        send_ok(p, "t", b"before")
+        c.bootstrap = c.brokers[2]["address"]
+        with tampered(c.nodes[1]["pid"], "pwritev", "delay_enter=600s"):
+            p.produce("t", b"during", partition=0)
+            wait_for(lambda: p.flush(0.1) == 0, 60, "another leader to acknowledge")
+            wait_for(lambda: "broker-1/data has not responded" in c.weir("events", "--type", "broker").stdout, 60,
+                     "an event that names the disk")
+        wait_for(lambda: c.weir("topics", "list", "-b", c.brokers[1]["address"], check=False).returncode == 0, 60,
+                 "broker 1 to accept clients")
+        expect_eq(values(c, "t"), [b"before", b"during"], "records")
+
+
+@test
 def topics_of_one_name_never_share_a_directory():
     """One is deleted while its directories are made, and the next is there before they have gone."""
     require_tools("strace")

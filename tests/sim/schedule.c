@@ -21,7 +21,7 @@ static draw draw_none, draw_damage, draw_down, draw_long, draw_slow, draw_drag, 
 	draw_clock, draw_full, draw_failing, draw_controller, draw_wipe, draw_dir, draw_unplug,
 	draw_member, draw_writer;
 
-static draw draw_space;
+static draw draw_space, draw_hang;
 
 static draw draw_rollback;
 
@@ -49,7 +49,7 @@ static const struct {
 	[FAULT_MISDIRECT] = { "misdirect", draw_damage },
 	[FAULT_READ] = { "read", draw_failing },
 	[FAULT_DRAG] = { "drag", draw_drag },
-	[FAULT_HANG] = { "hang", draw_long },
+	[FAULT_HANG] = { "hang", draw_hang },
 	[FAULT_UNREGISTER] = { "unregister", draw_none },
 	[FAULT_DIR] = { "dir", draw_dir },
 	[FAULT_UNPLUG] = { "unplug", draw_unplug },
@@ -150,6 +150,14 @@ static void draw_drag(struct fault *f, const struct swarm *s, struct prng *p)
 {
 	draw_slow(f, s, p);
 	f->n *= 20;
+	if (prng_chance(p, 1, 4)) /* long enough for a demotion */
+		f->for_us *= 16;
+}
+
+static void draw_hang(struct fault *f, const struct swarm *s, struct prng *p)
+{
+	f->for_us = up_to(p, 2 * DOWN_US_MAX);
+	f->n = (int64_t)prng_below(p, 2 * (uint64_t)s->log_dirs + 1);
 }
 
 /* A node from everybody, or one pair; both ways or one way. */

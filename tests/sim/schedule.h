@@ -30,7 +30,7 @@ enum fault_kind {
 	FAULT_MISDIRECT, /* likewise: a sector of that file has another one's bytes */
 	FAULT_READ,  /* one read in n fails */
 	FAULT_DRAG,  /* syncs and other jobs take up to n us longer */
-	FAULT_HANG,  /* none of them ends */
+	FAULT_HANG,  /* none ends: n 0 on any disk, else on disk (n + 1) / 2, frozen if n is even */
 	FAULT_UNREGISTER, /* the operator says that node is gone for good, while it runs */
 	FAULT_WIPE,  /* of a controller: it comes back with an empty disk */
 	FAULT_VOTER, /* the operator takes a controller's vote, or gives it one */

@@ -33,7 +33,7 @@ static const struct field fields[] = {
 	/* the cluster */
 	{ "controllers", FIELD_COUNT, AT(controllers), 1, SIM_CONTROLLERS_MAX, "1, 3 or 5" },
 	{ "brokers", FIELD_COUNT, AT(brokers), 1, SIM_BROKERS_MAX, "how many" },
-	{ "shards", FIELD_COUNT, AT(shards), 1, WORLD_ACTORS_MAX, "threads of each broker" },
+	{ "shards", FIELD_COUNT, AT(shards), 1, WORLD_SHARDS_MAX, "threads of each broker" },
 	{ "log-dirs", FIELD_COUNT, AT(log_dirs), 1, SIM_LOG_DIRS_MAX,
 	  "log directories of each broker" },
 	{ "topics", FIELD_COUNT, AT(topics), 1, SIM_TOPICS_MAX - 5, "how many" },

@@ -18,6 +18,7 @@ static struct isr_cause cause_of(const struct replica *r, int at, bool joins, in
 		.joins = joins,
 		.is_new_process = p->left_epoch >= 0 && p->broker_epoch > p->left_epoch,
 		.is_full = p->is_full,
+		.is_slow = p->is_demoted,
 		.offset = p->log_end,
 		.ms = ms_since(joins ? p->began_ms : p->caught_up_ms, now_ms),
 		.silent_ms = ms_since(p->last_fetch_ms, now_ms),
@@ -51,6 +52,8 @@ static void say_leaves(struct text *t, const struct isr_cause *c)
 	text_printf(t, "broker %d ", c->broker);
 	if (c->is_full)
 		text_printf(t, "has a full disk, ");
+	if (c->is_slow)
+		text_printf(t, "has a slow disk, ");
 	if (c->silent_ms < 0)
 		text_printf(t, "has not fetched in this leader epoch");
 	else

@@ -11,7 +11,7 @@
 struct isr_cause {
 	int32_t broker;
 	bool joins, is_new_process; /* since it left */
-	bool is_full;               /* its disk */
+	bool is_full, is_slow;      /* its disk */
 	int64_t offset;    /* joins: where it caught up */
 	int64_t ms;        /* since its first fetch, or since it was caught up; -1 never */
 	int64_t silent_ms; /* since its last fetch; -1: none in this leader epoch */

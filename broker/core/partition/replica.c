@@ -48,6 +48,9 @@ static void drop_full(struct replica *, struct replica_effects *);
 static uint32_t withheld(const struct replica *);
 static bool is_stalled(const struct replica *, int at);
 static bool is_eligible(const struct replica_peer *);
+static int32_t count_spare(const struct replica *);
+static bool is_unwanted(const struct replica *, const struct replica_peer *);
+static void drop_demoted(struct replica *, int64_t now_ms, struct replica_effects *);
 static bool is_caught_up(const struct replica *, const struct replica_peer *, int64_t now_ms);
 static uint32_t everybody(const struct replica *);
 static int at_of(const struct replica *, int32_t id);
@@ -112,6 +115,9 @@ void replica_step(struct replica *r, const struct replica_event *ev, struct repl
 	}
 	if (r->full)
 		drop_full(r, out);
+	if (r->role == REPLICA_LEADER && ev->kind != REPLICA_EV_APPENDED &&
+	    ev->kind != REPLICA_EV_FETCHED_BY)
+		drop_demoted(r, ev->now_ms, out);
 	if (r->role == REPLICA_LEADER)
 		advance_high_watermark(r, ev->now_ms, out);
 	ASSERT(r->role != REPLICA_LEADER || ev->kind == REPLICA_EV_TRUNCATED ||
@@ -363,6 +369,7 @@ static void take_brokers(struct replica *r, const struct replica_peer *known, in
 			continue;
 		p = &replica_peers(r)[at];
 		p->eligible = known[i].eligible;
+		p->is_demoted = known[i].is_demoted;
 		p->alive_epoch = known[i].alive_epoch;
 		if (p->broker_epoch >= 0 && p->broker_epoch < known[i].alive_epoch)
 			p->log_end = p->leader_end_at_fetch = -1;
@@ -545,6 +552,32 @@ static void drop_full(struct replica *r, struct replica_effects *out)
 	propose(r, isr, out);
 }
 
+/* The ISR's working members beyond min.insync.replicas; negative if there are too few. */
+static int32_t count_spare(const struct replica *r)
+{
+	int32_t n = -replica_min_isr(r);
+
+	for (int i = 0; i < r->n_peers; i++)
+		n += (r->isr & bit(i)) && replica_peers(r)[i].eligible && !(r->full & bit(i));
+	return n;
+}
+
+static bool is_unwanted(const struct replica *r, const struct replica_peer *p)
+{
+	return p->is_demoted && count_spare(r) >= 0;
+}
+
+/* acks=all waits for the slowest member of the ISR. */
+static void drop_demoted(struct replica *r, int64_t now_ms, struct replica_effects *out)
+{
+	for (int i = 0; i < r->n_peers && !r->is_pending && now_ms >= r->expand_after_ms; i++) {
+		const struct replica_peer *p = &replica_peers(r)[i];
+
+		if (p->is_demoted && p->id != r->self && (r->isr & bit(i)) && count_spare(r) > 0)
+			propose(r, r->isr & ~bit(i), out);
+	}
+}
+
 /* One proposal at a time; is_pending makes its additions count for the high watermark at once. */
 static void propose(struct replica *r, uint32_t isr, struct replica_effects *out)
 {
@@ -580,7 +613,7 @@ static void expand(struct replica *r, int64_t now_ms, int fetcher, struct replic
 
 		if (p->id != r->self && p->log_end >= floor && is_eligible(p) &&
 		    !p->lacks_producers && !is_stalled(r, i) && !has_missed_trim(r, p) &&
-		    (i == fetcher || is_caught_up(r, p, now_ms)))
+		    !is_unwanted(r, p) && (i == fetcher || is_caught_up(r, p, now_ms)))
 			isr |= bit(i);
 	}
 	if (isr != r->isr)
@@ -624,7 +657,8 @@ static bool counts(const struct replica *r, int at, int64_t now_ms)
 	if (p->id == r->self)
 		return false;
 	return (replica_maximal_isr(r) & bit(at)) != 0 ||
-	       (is_eligible(p) && is_caught_up(r, p, now_ms) && !(withheld(r) & bit(at)));
+	       (is_eligible(p) && is_caught_up(r, p, now_ms) && !(withheld(r) & bit(at)) &&
+		!is_unwanted(r, p));
 }
 
 /* A fenced broker, one shutting down, or one whose fetches are of an earlier life must not join. */

@@ -38,7 +38,8 @@ struct replica_peer {
 	int64_t left_epoch;              /* its broker_epoch when it left the isr; -1 unknown */
 	int64_t left_at;                 /* its log end when it left the isr; -1 unknown */
 	bool is_full;                    /* its last fetch said that its disk is full */
-	bool eligible;                   /* unfenced, not shutting down, by the metadata image */
+	bool eligible;                   /* unfenced, not shutting down, its disk not hung */
+	bool is_demoted;                 /* its disk is slow: in the ISR only while needed */
 	int64_t alive_epoch;             /* its broker epoch in the metadata image */
 	bool lacks_producers;            /* it is being told of them, and must not join yet */
 };

@@ -483,6 +483,8 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("controlled.shutdown.timeout.ms", ""),
 	CONTROLLER("controller.http.listener", ""),
 	CONTROLLER("controller.id", ""),
+	CONTROLLER("disk.demotion.enable", ""),
+	CONTROLLER("disk.slow.min.ms", ""),
 	BROKER("group.stuck.ms", ""),
 	BROKER("http.actions.enable", ""),
 	BROKER("http.listener", ""),

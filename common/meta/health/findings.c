@@ -10,6 +10,7 @@ const struct node_check_info node_checks[NODE_CHECKS] = {
 	[CHECK_CERTIFICATES] = { "certificates", NULL, NULL },
 	[CHECK_SETTINGS] = { "settings", "no difference between brokers is known", NULL },
 	[CHECK_REGISTRATIONS] = { "registrations", "no node is being refused", NULL },
+	[CHECK_DISK_LATENCY] = { "disk latency", NULL, "events --type broker" },
 	[CHECK_TOKEN_KEYS] = { "token keys", NULL, NULL },
 	[CHECK_MIRRORS] = { "mirrors", NULL, "mirror list" },
 	[CHECK_DEAD_LETTERS] = { "dead letters", NULL, NULL },

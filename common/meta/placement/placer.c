@@ -41,6 +41,7 @@ struct placer *placer_new(struct arena *a, const struct image *im, uint64_t seed
 			(struct seat){ .id = b->id,
 				       .rack = rack_of(p, str_null(b->rack) ? STR("") : b->rack),
 				       .is_alive = image_broker_active(im, b->id),
+				       .is_demoted = b->demoted_dirs != 0,
 				       .takes = is_open,
 				       .gives = is_open && !b->is_fenced,
 				       .can_lead = is_open && !b->is_fenced };
@@ -382,6 +383,8 @@ static bool is_better(struct placer *p, const struct seat *s, const struct seat 
 
 	if (d == 0)
 		d = than->is_alive - s->is_alive;
+	if (d == 0)
+		d = s->is_demoted - than->is_demoted;
 	if (d == 0)
 		d = s->holds.all - than->holds.all;
 	/* Of a rack that has less: its other brokers will have to get what this one does not. */

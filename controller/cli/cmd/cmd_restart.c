@@ -3,6 +3,7 @@
  * Counted from the image: a partition loses the node from its ISR, and is then below
  * min.insync.replicas (acks=all is refused) or without a leader. */
 #include "common/base/text.h"
+#include "common/meta/demotion.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/local/local_view.h"
@@ -29,6 +30,9 @@ static enum harm harm_of(const struct view_walk *w, int32_t node)
 
 	if (!image_ids_has(&p->isr, node))
 		return HARM_NONE;
+	for (int32_t i = 0; i < p->isr.n; i++)
+		left -= p->isr.v[i] != node &&
+			demotion_of_replica(w->view->image, p, p->isr.v[i]) == DEMOTION_HUNG;
 	if (left == 0)
 		return HARM_OFFLINE;
 	return left < i32_min(census_min_isr(w->view->image, w->topic), p->replicas.n) ? HARM_BELOW

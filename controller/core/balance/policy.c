@@ -5,6 +5,7 @@
 
 #include "common/base/text.h"
 #include "common/meta/config/topic_conf.h"
+#include "common/meta/demotion.h"
 
 #define STALE_INTERVALS 3
 #define STALE_SLACK_MS 2000
@@ -306,6 +307,7 @@ static void shape_broker(const struct balance_facts *f, struct balance_broker *b
 		return;
 	b->is_unsettled = p->has_left && f->now_ms - p->since_ms < f->conf.settle_ms;
 	b->is_avoided = f->now_ms < p->avoided_until_ms ||
+			demotion_affects_broker(f->image, b->id) ||
 			(is_partial && !balance_has_fresh_report(f, b->id));
 	if (b->is_avoided)
 		b->state = BALANCE_BROKER_AWAY;

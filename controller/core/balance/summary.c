@@ -49,8 +49,8 @@ static const char *explain_missed_repair(const struct layout *l, const struct la
 	}
 	if (n_avoided > 0)
 		return "is not rebuilt yet, because a broker that could take it reports no load, "
-		       "or "
-		       "a copy to it stalled; weir balancer status names the broker";
+		       "has a demoted disk, or a copy to it stalled; weir balancer status or "
+		       "weir cluster health names the broker";
 	if (n_candidates > 0)
 		return "cannot be rebuilt, because no other broker has room for it; add a disk or "
 		       "a broker";

@@ -558,13 +558,23 @@ static bool drag_it(struct strike *k)
 {
 	nemesis_tell(k->machine, "has a slow disk");
 	k->machine->job_us_more = k->fault->n;
+	k->machine->slow_disk = k->node && k->node->n_log_dirs > 1
+					? (int)(k->fault->n % (k->node->n_log_dirs + 1))
+					: DISK_NONE;
 	nemesis_after(k, hurry, k->machine, NULL);
 	return true;
 }
 
 static bool hang_it(struct strike *k)
 {
-	nemesis_tell(k->machine, "has a disk that does not answer");
+	int64_t n = k->machine->has_watchdog ? i64_max(k->fault->n, 0) : 0;
+	int disk = (int)i64_min(n - n / 2, SIM_LOG_DIRS_MAX);
+	bool is_frozen = n > 0 && n % 2 == 0;
+
+	nemesis_tell(k->machine,
+		     is_frozen ? "has a frozen file system" : "has a disk that does not answer");
+	k->machine->hung_disk = disk;
+	k->machine->frozen_device = is_frozen ? sim_log_dir(disk - 1) : NULL;
 	k->machine->hung_until_us = k->machine->world->now_us + k->fault->for_us;
 	return true;
 }

@@ -202,6 +202,9 @@ static void a_truncation_meets_an_exchange(struct stage *s)
 	}
 	expect(s, is_there, "an exchange to begin");
 	slow_jobs(s, 1);
+	pause_node(s, X); /* until no follower would take S1 from it any more */
+	(void)wait_new_leader(s, X);
+	resume_node(s, X);
 	mend_all(s);
 	acked_by(s, "C1", ALL, wait_new_leader(s, X));
 	wait_whole(s);

@@ -4,6 +4,7 @@
 
 #define MAIL_US_MAX 60 /* another thread's mail arrives within */
 #define SELF_ROUNDS 8
+#define HANG_POLL_US 50000 /* a hang may be ended early */
 #define KEEP_BYTES (1 << 20)
 
 static void wake(struct actor *);
@@ -69,12 +70,24 @@ static void wake(struct actor *a)
 		   turn, a, NULL);
 }
 
+/* True: the disk hangs, and fn(x) is tried again later. */
+static bool wait_out_hang(struct machine *m, happen *fn, void *x)
+{
+	if (m->world->now_us >= m->hung_until_us)
+		return false;
+	machine_at(m, i64_min(m->hung_until_us, m->world->now_us + HANG_POLL_US), fn, x, NULL);
+	return true;
+}
+
 static void turn(void *x, void *unused)
 {
 	struct actor *a = x;
 	struct item *i = a->first;
 
 	(void)unused;
+	if (a->is_blocked && wait_out_hang(a->machine, turn, a))
+		return;
+	a->is_blocked = false;
 	a->is_turn_due = false;
 	a->first = NULL;
 	a->last = &a->first;
@@ -88,9 +101,10 @@ static void turn(void *x, void *unused)
 	}
 	run_timers(a);
 	run_self_mail(a);
-	net_flush(a);
+	if (!a->is_blocked)
+		net_flush(a);
 	a->machine->world->running = NULL;
-	if (a->first || a->self_first)
+	if (a->first || a->self_first || a->is_blocked)
 		wake(a);
 	arm(a);
 }
@@ -239,6 +253,11 @@ static void job_done(struct mail *m)
 	j->done(j);
 }
 
+static bool uses_disk(const struct job *j, int disk)
+{
+	return disk == DISK_NONE || j->disk == disk;
+}
+
 /* On a thread of the pool: not within any actor's turn. */
 static void on_job(void *x, void *unused)
 {
@@ -246,10 +265,8 @@ static void on_job(void *x, void *unused)
 	struct actor *home = actor_of(j->home);
 
 	(void)unused;
-	if (home->machine->world->now_us < home->machine->hung_until_us) {
-		machine_at(home->machine, home->machine->hung_until_us, on_job, j, NULL);
+	if (uses_disk(j, home->machine->hung_disk) && wait_out_hang(home->machine, on_job, j))
 		return;
-	}
 	j->work(j);
 	j->mail.fn = job_done;
 	home->machine->n_mail++;
@@ -260,7 +277,8 @@ static void sim_submit(struct env *e, struct job *j)
 {
 	struct machine *m = actor_of(e)->machine;
 	struct world *w = m->world;
-	uint64_t us_max = (uint64_t)(w->job_us_max + m->job_us_more);
+	uint64_t us_max =
+		(uint64_t)(w->job_us_max + (uses_disk(j, m->slow_disk) ? m->job_us_more : 0));
 
 	j->home = e;
 	m->n_jobs++;

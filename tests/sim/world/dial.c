@@ -136,7 +136,7 @@ static void on_syn(void *x, void *unused)
 		return;
 	}
 	l = listener_at(to, c->remote.port);
-	if (!l) {
+	if (!l || to->is_rejecting) {
 		fail_at(c, route_us(w, to->id, c->machine->id), ERR_REFUSED);
 		return;
 	}
@@ -148,7 +148,7 @@ static void on_syn(void *x, void *unused)
 static void accept_one(struct listener *l, struct conn *dialler)
 {
 	struct machine *m = l->machine;
-	uint64_t n = world_chance(m->world, STREAM_NET, (uint64_t)m->n_actors);
+	uint64_t n = world_chance(m->world, STREAM_NET, (uint64_t)(m->n_actors - m->has_watchdog));
 	struct conn *c = conn_new(&m->actor[n], CONN_OPEN);
 
 	c->peer = dialler;

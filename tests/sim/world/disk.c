@@ -438,6 +438,16 @@ static void disk_close(struct file *f)
 	mem_free(h);
 }
 
+/* A turn cannot stop half way, so the actor blocks at its end, before its output leaves. */
+static void block_if_frozen(const struct handle *h)
+{
+	const struct machine *m = h->machine;
+
+	if (m->world->running && m->frozen_device && m->world->now_us < m->hung_until_us &&
+	    strcmp(h->inode->device, m->frozen_device) == 0)
+		m->world->running->is_blocked = true;
+}
+
 static enum err disk_writev(struct file *f, const struct file_iov *iov, int n, int64_t at)
 {
 	struct disk *d = handle_of(f)->disk;
@@ -445,6 +455,7 @@ static enum err disk_writev(struct file *f, const struct file_iov *iov, int n, i
 
 	if (!admit_change(d))
 		return ERR_IO;
+	block_if_frozen(handle_of(f));
 	for (int k = 0; k < n; k++) {
 		int64_t bytes = (int64_t)iov[k].n, grow = i64_max(0, at + bytes - taken(i));
 		bool is_full = (d->bytes + grow > capacity(d) &&
@@ -704,6 +715,20 @@ static void disk_file_id(struct env *env, const char *path, struct uuid *out)
 		memcpy(out->b, name->inode ? &name->inode->id : &name->id, sizeof(name->id));
 }
 
+/* Its latency is the delay of its job. */
+static enum err disk_probe(struct file *f)
+{
+	return is_dead(handle_of(f)->disk, handle_of(f)->inode->device) ? ERR_IO : ERR_OK;
+}
+
+/* Calls take no time here, and every disk counts as lightly used. */
+static void disk_observe(struct env *env, int disk, int64_t now_ms, struct disk_activity *out)
+{
+	(void)env;
+	(void)disk;
+	*out = (struct disk_activity){ .bytes = now_ms };
+}
+
 const struct files_ops disk_files = {
 	.open = disk_open,
 	.close = disk_close,
@@ -728,4 +753,6 @@ const struct files_ops disk_files = {
 	.is_warm = disk_is_warm,
 	.boot_id = disk_boot_id,
 	.file_id = disk_file_id,
+	.probe = disk_probe,
+	.observe = disk_observe,
 };

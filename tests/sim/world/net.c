@@ -399,9 +399,29 @@ static int64_t sim_heard_us(const struct conn *c)
 	return c->heard_us;
 }
 
+/* Both ends see the end of the stream, this one in its actor's next turn. */
+static void sim_reject_all(struct env *env, const void *arg, bool rejects)
+{
+	struct machine *m = actor_of(env)->machine;
+	bool begins = rejects && !m->is_rejecting;
+
+	m->is_rejecting = rejects;
+	LIST_FOR (l, &m->listeners, struct listener, in_machine)
+		LIST_FOR (c, &m->conns, struct conn, in_machine)
+			if (begins && l->arg == arg && c->local.port == l->port) {
+				struct packet *p = mem_alloc(sizeof(*p));
+
+				p->kind = PACKET_END;
+				list_init(&p->node);
+				arrive(c, p);
+				conn_tell(c, PACKET_END);
+			}
+}
+
 const struct peers_ops sim_peers = {
 	.listen = sim_listen,
 	.unlisten = sim_unlisten,
+	.reject_all = sim_reject_all,
 	.dial = sim_dial,
 	.bind = sim_bind,
 	.send = sim_send,

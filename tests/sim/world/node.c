@@ -26,7 +26,8 @@ struct sim_node *sim_node_add(struct world *w, int32_t id, bool is_controller, i
 	snprintf(name, sizeof(name), is_controller ? "c%d" : "b%d", id);
 	n->id = id;
 	n->is_controller = is_controller;
-	n->machine = machine_new(w, name, n_shards);
+	n->machine = machine_new(w, name, n_shards + !is_controller);
+	n->machine->has_watchdog = !is_controller;
 	sim_node_option(n, "node.id=%d", id);
 	if (is_controller) {
 		sim_node_option(n, "listeners=CONTROLLER://%s:%d", name, CONTROLLER_PORT);
@@ -161,7 +162,8 @@ static void start_broker(void *x, void *unused)
 		env[i] = &n->machine->actor[i].env;
 	n->broker->broker.failed = on_failed;
 	n->broker->broker.failed_arg = n;
-	e = boot_start(n->broker, env, n->machine->n_actors, why, sizeof(why));
+	n->broker->watchdog_env = &n->machine->actor[n->machine->n_actors - 1].env;
+	e = boot_start(n->broker, env, n->machine->n_actors - 1, why, sizeof(why));
 	if (e) {
 		complain(n, why);
 		n->broker = NULL;

@@ -188,6 +188,7 @@ void machine_start(struct machine *m)
 	m->state = MACHINE_UP;
 	m->life++;
 	m->n_jobs = m->n_mail = 0;
+	m->is_rejecting = false;
 	for (int i = 0; i < m->n_actors; i++)
 		actor_init(&m->actor[i], m, i);
 }

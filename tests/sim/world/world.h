@@ -18,7 +18,8 @@
 #include "common/env/env.h"
 
 #define WORLD_MACHINES_MAX 44
-#define WORLD_ACTORS_MAX 4
+#define WORLD_SHARDS_MAX 4
+#define WORLD_ACTORS_MAX (WORLD_SHARDS_MAX + 1)
 
 struct world;
 struct machine;
@@ -40,6 +41,7 @@ struct actor {
 	int64_t armed_us; /* the wake-up that is in the queue; INT64_MAX: none */
 	struct item *first, **last;
 	bool is_turn_due;
+	bool is_blocked; /* in a write to a frozen device: it has no turn until the hang ends */
 	struct mail *self_first, **self_last; /* posted to itself: end of the turn */
 	struct list dirty;                    /* conns with output of this turn */
 	int64_t mail_at_us[WORLD_ACTORS_MAX]; /* by sender: mail stays in order */
@@ -60,6 +62,8 @@ struct machine {
 	uint32_t life; /* grows with every start and end of a process */
 	uint32_t losses; /* of power, or of sectors */
 	int n_actors;
+	bool has_watchdog; /* its last actor, which accepts no connections */
+	bool is_rejecting; /* peers->reject_all */
 	struct actor actor[WORLD_ACTORS_MAX];
 	struct disk *disk;
 	struct list conns, listeners; /* in the order they came */
@@ -69,6 +73,8 @@ struct machine {
 	int64_t turn_us_max; /* how long an actor may take to notice */
 	int64_t job_us_more; /* its device is slow: a job may wait so much longer */
 	int64_t hung_until_us; /* its device does not answer: no job ends before */
+	int slow_disk, hung_disk; /* the job->disk that these two apply to; DISK_NONE: all */
+	const char *frozen_device; /* "/data": writes to it block during the hang; NULL: none */
 	int64_t sip_us;        /* it reads its connections so slowly: a pause after each frame */
 	int64_t deaf_until_us; /* its queue of connections is full: who dials hears nothing */
 	bool must_not_wait;    /* its actors are the shards of a serving broker: disk_cache.h */

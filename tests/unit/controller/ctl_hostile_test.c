@@ -235,6 +235,19 @@ static void hostile_balancer(struct ctlworld *w, struct prng *p, struct arena *a
 	c->alter_balancer = MAKE(Weir__AlterBalancer, weir__alter_balancer__descriptor);
 }
 
+static void hostile_configs(struct ctlworld *w, struct prng *p, struct arena *a, struct ctl_cmd *c)
+{
+	c->alter_configs = MAKE(Weir__AlterConfigs, weir__alter_configs__descriptor);
+}
+
+static void draw_demotion(struct prng *p, struct ctl_cmd *c)
+{
+	c->demote.broker = (int32_t)prng_below(p, 5);
+	c->demote.demoted_dirs = (uint32_t)prng_below(p, 4);
+	c->demote.hung_dirs = (uint32_t)prng_below(p, 4);
+	c->demote.reason = NULL;
+}
+
 static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 {
 	struct ctl_cmd c = { .kind = (enum ctl_kind)prng_below(p, CTL_ELECT_LEADERLESS + 1) };
@@ -277,9 +290,7 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 		c.create_partitions =
 			MAKE(Weir__CreatePartitions, weir__create_partitions__descriptor);
 		break;
-	case CTL_ALTER_CONFIGS:
-		c.alter_configs = MAKE(Weir__AlterConfigs, weir__alter_configs__descriptor);
-		break;
+	case CTL_ALTER_CONFIGS: hostile_configs(w, p, a, &c); break;
 	case CTL_ELECT_LEADERS:
 		c.elect_leaders = MAKE(Weir__ElectLeaders, weir__elect_leaders__descriptor);
 		break;
@@ -301,6 +312,8 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 	case CTL_SYNC_MIRROR: hostile_mirror(w, p, a, &c); break;
 	case CTL_ALTER_BALANCER:
 	case CTL_BALANCE: hostile_balancer(w, p, a, &c); break;
+	case CTL_DEMOTE_DIRS: draw_demotion(p, &c); break;
+	case CTL_RELIEVE_DEMOTED:
 	case CTL_ACTIVATE:
 	case CTL_REBALANCE:
 	case CTL_ELECT_LEADERLESS:
