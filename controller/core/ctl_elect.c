@@ -5,6 +5,7 @@
  * told. */
 #include "controller/core/ctl_bypass.h"
 #include "controller/core/decide.h"
+#include "common/meta/demotion.h"
 #include "common/meta/replica_dirs.h"
 
 struct verdict {
@@ -210,8 +211,9 @@ static struct verdict elect_one(struct ctl_result *r, const struct image_topic *
 		return (struct verdict){
 			KERR_PREFERRED_LEADER_NOT_AVAILABLE,
 			zprintf(r, "Broker %d, the preferred replica, is %s.", p->replicas.v[0],
-				image_broker_active(im, p->replicas.v[0]) ? "not in sync"
-									  : "not available")
+				!image_broker_active(im, p->replicas.v[0])     ? "not available"
+				: demotion_of_replica(im, p, p->replicas.v[0]) ? "on a demoted disk"
+									       : "not in sync")
 		};
 	if (type == 1 && x.to.leader < 0)
 		return (struct verdict){ KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE,

@@ -7,6 +7,7 @@
 #include "common/env/tls.h"
 #include "common/meta/health/settings.h"
 #include "controller/server/balancer/balancer.h"
+#include "controller/server/disk_status.h"
 #include "controller/server/link.h"
 #include "controller/server/quorum/quorum_disk.h"
 #include "controller/server/unreachable.h"
@@ -105,6 +106,7 @@ Weir__NodeFindings *controller_collect_findings(struct node *n, struct arena *me
 	check_refusals(n, mem, all);
 	unreachable_add_findings(n, mem, all);
 	check_settings(n, mem, all);
+	disk_status_add_findings(n, mem, all);
 	balancer_add_findings(n, mem, all);
 	return all;
 }

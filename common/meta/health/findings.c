@@ -12,6 +12,7 @@ const struct node_check_info node_checks[NODE_CHECKS] = {
 	[CHECK_REGISTRATIONS] = { "registrations", "no node is being refused", NULL },
 	[CHECK_CONTROLLER_DISKS] = { "controller disks", NULL, "quorum describe" },
 	[CHECK_REACHABILITY] = { "reachability", NULL, NULL },
+	[CHECK_DISK_LATENCY] = { "disk latency", NULL, "events --type broker" },
 	[CHECK_TOKEN_KEYS] = { "token keys", NULL, NULL },
 	[CHECK_MIRRORS] = { "mirrors", NULL, "mirror list" },
 	[CHECK_DEAD_LETTERS] = { "dead letters", NULL, NULL },
