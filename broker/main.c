@@ -187,24 +187,6 @@ static void limit_stop(const struct process *p, int32_t handover_ms)
 				      (is_stalled ? STOP_STALLED_WITHIN_S : STOP_WITHIN_S)));
 }
 
-/* The longest match: one log directory may be mounted inside another. */
-static int find_disk(const void *arg, const char *path)
-{
-	const struct dirs *dirs = arg;
-	size_t longest = 0;
-	int found = -1;
-
-	for (int i = 0; i < dirs->n; i++) {
-		size_t n = strlen(dirs->v[i].path);
-
-		if (n > longest && strncmp(path, dirs->v[i].path, n) == 0 && path[n] == '/') {
-			longest = n;
-			found = i;
-		}
-	}
-	return dirs_get_disk(found);
-}
-
 static void defer_closes(struct mail *m)
 {
 	files_defer_closes(&CONTAINER_OF(m, struct shard_closes, mail)->closes);
@@ -251,8 +233,7 @@ static int set_up(struct process *p)
 	}
 	for (int i = 0; i < o.n_actors; i++) {
 		p->closes[i].mail.fn = defer_closes;
-		p->closes[i].closes =
-			(struct deferred_closes){ env[i], find_disk, p->boot.broker.dirs };
+		p->closes[i].closes = (struct deferred_closes){ env[i], files_find_disk };
 		env_post(env[i], &p->closes[i].mail);
 	}
 	p->service = (struct service){ .is_ready = is_ready,

@@ -12,6 +12,7 @@
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 #include "cluster/rpc.pb-c.h"
+#include "common/env/secret_watch.h"
 #include "common/rpc/rpc.h"
 
 #define TICK_MS 250
@@ -28,6 +29,7 @@ struct watched_dir {
 	struct job probe;
 	int64_t probe_us; /* the time of its submission, then its latency */
 	enum err probe_result;
+	bool is_stalled;
 };
 struct watched_shard {
 	struct nudge ping;
@@ -39,6 +41,7 @@ struct watchdog {
 	struct broker *broker;
 	struct env *env;
 	struct secret secret;
+	struct secret_watch *secret_watch;
 	struct rpc_self self;
 	struct peer_addr controller;
 	int64_t broker_epoch;
@@ -154,8 +157,11 @@ static void apply_verdict(struct watchdog *w)
 		if (!disk_gauge_confirms_hang(&w->dirs[i].gauge))
 			w->verdict.stalled_dirs &= ~(1U << i);
 		is_stalled = w->verdict.stalled_dirs >> i & 1;
-		has_changed |=
-			atomic_exchange(&w->dirs[i].dir->is_stalled, is_stalled) != is_stalled;
+		if (is_stalled == w->dirs[i].is_stalled)
+			continue;
+		w->dirs[i].is_stalled = is_stalled;
+		atomic_store(&w->dirs[i].dir->is_stalled, is_stalled);
+		has_changed = true;
 	}
 	if (find_blocked_ms(w) < BLOCKED_MS)
 		w->verdict.rejects_clients = false;
@@ -324,6 +330,7 @@ struct watchdog *watchdog_new(struct broker *b, struct env *env)
 	w->env = env;
 	env->to_controllers = b->shards[0]->env->to_controllers;
 	w->secret = b->shards[0]->secret;
+	w->secret_watch = secret_watch_start(env, &w->secret);
 	w->self = (struct rpc_self){ &w->secret, b->conf->node_id, false };
 	timer_init(&w->tick, on_tick, w);
 	for (int i = 0; i < b->dirs->n; i++)
@@ -345,7 +352,9 @@ struct watchdog *watchdog_new(struct broker *b, struct env *env)
 
 void watchdog_free(struct watchdog *w)
 {
-	if (w)
-		stop_watching(w);
+	if (!w)
+		return;
+	stop_watching(w);
+	secret_watch_free(w->secret_watch);
 	mem_free(w);
 }

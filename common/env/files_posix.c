@@ -144,7 +144,7 @@ static void posix_close(struct file *f)
 	j->file = f;
 	j->job = (struct job){ .work = run_close,
 			       .done = finish_close,
-			       .disk = deferred->find_disk(deferred->arg, path_of(f)),
+			       .disk = deferred->find_disk(path_of(f)),
 			       .priority = JOB_BACKGROUND };
 	env_submit(deferred->env, &j->job);
 }

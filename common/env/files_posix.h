@@ -15,8 +15,7 @@ void files_open_standard(void);
 /* The last close of a deleted file frees its blocks, and waits for the disk. */
 struct deferred_closes {
 	struct env *env;
-	int (*find_disk)(const void *arg, const char *path); /* for struct job */
-	const void *arg;
+	int (*find_disk)(const char *path); /* for struct job */
 };
 /* From now on the calling thread, which is that actor's, leaves those to jobs.  NULL: no longer. */
 void files_defer_closes(const struct deferred_closes *);

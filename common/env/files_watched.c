@@ -41,7 +41,7 @@ static void store_number(_Atomic int64_t *at, int64_t value)
 }
 
 /* The longest match, because one disk may be mounted below another. */
-static int find_disk(const char *path)
+int files_find_disk(const char *path)
 {
 	int best = DISK_NONE;
 
@@ -111,7 +111,7 @@ static enum err probe_disk(struct file *f)
 
 static enum err watch_open(struct env *env, const char *path, unsigned flags, struct file **out)
 {
-	int disk = find_disk(path);
+	int disk = files_find_disk(path);
 	struct disk_calls *c = begin_call(disk, 0);
 	enum err e = files_posix.open(env, path, flags, out);
 
@@ -194,49 +194,49 @@ static void watch_close(struct file *f)
 
 static enum err watch_sync_all(struct env *env, const char *path)
 {
-	struct disk_calls *c = begin_call(find_disk(path), 0);
+	struct disk_calls *c = begin_call(files_find_disk(path), 0);
 
 	return end_call(c, files_posix.sync_all(env, path));
 }
 
 static enum err watch_sync_dir(struct env *env, const char *path)
 {
-	struct disk_calls *c = begin_call(find_disk(path), 0);
+	struct disk_calls *c = begin_call(files_find_disk(path), 0);
 
 	return end_call(c, files_posix.sync_dir(env, path));
 }
 
 static enum err watch_unlink(struct env *env, const char *path)
 {
-	struct disk_calls *c = begin_call(find_disk(path), 0);
+	struct disk_calls *c = begin_call(files_find_disk(path), 0);
 
 	return end_call(c, files_posix.unlink(env, path));
 }
 
 static enum err watch_mkdir(struct env *env, const char *path)
 {
-	struct disk_calls *c = begin_call(find_disk(path), 0);
+	struct disk_calls *c = begin_call(files_find_disk(path), 0);
 
 	return end_call(c, files_posix.mkdir(env, path));
 }
 
 static enum err watch_rmdir(struct env *env, const char *path)
 {
-	struct disk_calls *c = begin_call(find_disk(path), 0);
+	struct disk_calls *c = begin_call(files_find_disk(path), 0);
 
 	return end_call(c, files_posix.rmdir(env, path));
 }
 
 static enum err watch_rename(struct env *env, const char *path, const char *to)
 {
-	struct disk_calls *c = begin_call(find_disk(path), 0);
+	struct disk_calls *c = begin_call(files_find_disk(path), 0);
 
 	return end_call(c, files_posix.rename(env, path, to));
 }
 
 static enum err watch_link(struct env *env, const char *path, const char *to)
 {
-	struct disk_calls *c = begin_call(find_disk(path), 0);
+	struct disk_calls *c = begin_call(files_find_disk(path), 0);
 
 	return end_call(c, files_posix.link(env, path, to));
 }
@@ -244,7 +244,7 @@ static enum err watch_link(struct env *env, const char *path, const char *to)
 static enum err watch_list(struct env *env, const char *path,
 			   void (*each)(void *arg, const struct file_name *), void *arg)
 {
-	struct disk_calls *c = begin_call(find_disk(path), 0);
+	struct disk_calls *c = begin_call(files_find_disk(path), 0);
 
 	return end_call(c, files_posix.list(env, path, each, arg));
 }

@@ -8,3 +8,4 @@
 /* Disk i + 1 is everything at or below dirs[i].  Call it once in a process, before its first use
  * of the result; the texts are borrowed for good. */
 const struct files_ops *files_watch_dirs(const struct str *dirs, int n);
+int files_find_disk(const char *path); /* DISK_NONE: none has it */

@@ -1,4 +1,4 @@
-/* iopool.c - see iopool.h.  One mutex guards all queues: a job costs microseconds, the lock 40 ns. */
+/* iopool.c - see iopool.h.  One mutex guards all queues: it costs far less than a job. */
 #include "common/net/iopool.h"
 #include <pthread.h>
 #include <sys/resource.h>

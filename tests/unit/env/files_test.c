@@ -252,15 +252,15 @@ static void keep_job(struct env *e, struct job *j)
 	submitted = j;
 }
 
-static int find_disk(const void *arg, const char *path)
+static int find_disk(const char *path)
 {
-	return strstr(path, arg) ? 3 : DISK_NONE;
+	return strstr(path, "deleted") ? 3 : DISK_NONE;
 }
 
 TEST(an_actor_closes_a_deleted_file_in_a_job_of_its_disk)
 {
 	struct env actor = { .ops = &(struct env_ops){ .submit = keep_job } };
-	struct deferred_closes closes = { &actor, find_disk, "deleted" };
+	struct deferred_closes closes = { &actor, find_disk };
 	struct file *kept = open_new("kept"), *deleted = open_new("deleted");
 	int fd = deleted->fd;
 
