@@ -57,6 +57,7 @@ int main(int argc, char **argv)
 	int status;
 
 	files_open_standard();
+	files_check_cache_tests();
 	status = server_arguments_parse(argc, argv, "weir-broker", usage, &a);
 	if (status >= 0)
 		return status;

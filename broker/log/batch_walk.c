@@ -11,6 +11,7 @@ void log_walk_init(struct log_walk *h, struct file *file, int64_t at, int64_t en
 	h->next_offset = base;
 	h->last_offset = base > INT64_MAX - INT32_MAX ? INT64_MAX : base + INT32_MAX;
 	h->err = ERR_OK;
+	h->no_wait = false;
 	h->chunk_at = 0;
 	h->chunk_n = 0;
 }
@@ -38,6 +39,19 @@ enum log_walk_state log_walk_next(struct log_walk *h)
 	return LOG_WALK_BATCH;
 }
 
+static enum err read_file(const struct log_walk *h, void *to, size_t n, int64_t at, size_t *got)
+{
+	return (h->no_wait ? file_read_cached : h->file->ops->read)(h->file, to, n, at, got);
+}
+
+enum err log_walk_read(const struct log_walk *h, void *to, size_t n, int64_t at)
+{
+	size_t got = 0;
+	enum err e = read_file(h, to, n, at, &got);
+
+	return !e && got < n ? ERR_CORRUPT : e;
+}
+
 /* Makes the header at h->at part of the chunk. */
 static enum err load(struct log_walk *h)
 {
@@ -46,7 +60,6 @@ static enum err load(struct log_walk *h)
 	if (h->at >= h->chunk_at && h->at + BATCH_HEADER_BYTES <= loaded_to)
 		return ERR_OK;
 	h->chunk_at = h->at;
-	return h->file->ops->read(h->file, h->chunk,
-				  (size_t)i64_min(LOG_WALK_CHUNK_BYTES, h->end - h->at), h->at,
-				  &h->chunk_n);
+	return read_file(h, h->chunk, (size_t)i64_min(LOG_WALK_CHUNK_BYTES, h->end - h->at), h->at,
+			 &h->chunk_n);
 }

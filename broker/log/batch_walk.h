@@ -23,6 +23,7 @@ struct log_walk {
 	int64_t next_offset; /* least base offset that may come next */
 	struct batch batch;  /* its `at` points to the header only */
 	enum err err;
+	bool no_wait; /* a cold page gives LOG_WALK_FAILED with ERR_PENDING; false at first */
 	int64_t chunk_at;
 	size_t chunk_n;
 	uint8_t chunk[LOG_WALK_CHUNK_BYTES];
@@ -31,3 +32,5 @@ struct log_walk {
 /* Offsets lie in [base, base + 2^31). */
 void log_walk_init(struct log_walk *, struct file *, int64_t at, int64_t end, int64_t base);
 enum log_walk_state log_walk_next(struct log_walk *);
+/* Other bytes of its file.  ERR_CORRUPT: the file ends before them. */
+must_check enum err log_walk_read(const struct log_walk *, void *to, size_t n, int64_t at);

@@ -130,8 +130,11 @@ static enum err read_entries(const struct index *ix, int32_t first, int32_t n, u
 	size_t each = (size_t)index_entry_bytes(ix->kind), want = (size_t)n * each, got;
 	enum err e;
 
+	if (ix->no_wait && !ix->file)
+		return ERR_PENDING;
 	ASSERT(ix->file);
-	e = ix->file->ops->read(ix->file, to, want, first * (int64_t)each, &got);
+	e = (ix->no_wait ? file_read_cached : ix->file->ops->read)(ix->file, to, want,
+								   first * (int64_t)each, &got);
 	if (e == ERR_OK && got < want)
 		e = ERR_CORRUPT; /* the file shrank behind our back */
 	return e;

@@ -35,6 +35,7 @@ struct index {
 	int32_t n_file; /* entries in the file; known once it was open, while nobody else writes */
 	int32_t hint;            /* where the last search ended */
 	enum index_kind kind;
+	bool no_wait; /* during a search: a closed file or a cold page gives ERR_PENDING */
 	bool broken; /* an entry could not be written: the file must not be trusted later */
 };
 

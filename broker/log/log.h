@@ -115,13 +115,16 @@ must_check enum err plog_append(struct plog *, const struct plog_batch *, int n,
 /* Where the bytes of [offset, bound) lie: whole batches that end at or before bound, as far as
  * max_bytes allows within one segment; the first batch is given whole, however large, when
  * min_one.  The span pins the file.  n == 0: nothing there yet, or too large.
- * ERR_NOT_FOUND: offset outside [start, end].  ERR_CORRUPT: the bytes there are no batch. */
+ * ERR_NOT_FOUND: offset outside [start, end].  ERR_CORRUPT: the bytes there are no batch.
+ * On a shard, this and the searches by time may return ERR_PENDING (lookup.h). */
 struct plog_read {
 	struct file *file;     /* a reference for the caller; NULL when n == 0 */
 	int64_t at, n;
 	int64_t first_offset;  /* base offset of the first batch */
 	int64_t next_offset;   /* where to read on */
-	bool cold;             /* likely not in the page cache: warm it in a job first */
+	int64_t cached_us;     /* on a shard: when the bytes were known to be in the page cache */
+	int disk;              /* for jobs that read the span; the caller sets it */
+	bool cold;             /* a job has read it, but the page cache does not confirm that */
 };
 must_check enum err plog_read(struct plog *, int64_t offset, int64_t bound, int64_t max_bytes,
 			     bool min_one, struct plog_read *);
@@ -189,7 +192,8 @@ bool plog_has_doomed(struct plog *); /* is there, or may there be, anything to p
 
 /* The first offset in [from, end) with a record that a consumer of committed data receives; `end`
  * if there is none.  It gives up after a few hundred batches.  The time is right to the second, so
- * that few batches must be read; -1: the record has no timestamp, or there is none. */
+ * that few batches must be read; -1: the record has no timestamp, or there is none.  It blocks,
+ * unless it is a part of a lookup (lookup.h). */
 struct aborted_test {
 	bool (*is_aborted)(const void *arg, int64_t producer_id, int64_t offset);
 	const void *arg;

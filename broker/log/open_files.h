@@ -26,6 +26,7 @@ struct files_user { /* part of a log */
 	bool is_asked;           /* to be flushed, and then closed */
 };
 struct open_files {
+	struct log_loader *loader; /* of cold data (lookup.h); NULL: reads block */
 	struct list users; /* least recently used first */
 	struct list asked; /* being flushed to be closed */
 	int32_t n;         /* of all users */

@@ -1,7 +1,46 @@
+#include "broker/log/lookup.h"
 #include "broker/log/state.h"
 
 #define STEP_BYTES (INT64_C(4) << 20) /* less is not worth a job */
 #define READER_TIMEOUT_MS 30000
+#define HOT_BYTES (INT64_C(64) << 20)
+#define HOT_US 1000000
+
+void plog_mark_append(struct plog *l)
+{
+	struct append_mark *marks = l->cache.marks;
+	int64_t now_us = plog_get_loader(l) ? env_mono_us(l->home.env) : 0;
+
+	if (now_us - marks[1].at_us < HOT_US / 2)
+		return;
+	marks[0] = marks[1];
+	marks[1] = (struct append_mark){ l->fresh_bytes, now_us };
+}
+
+int64_t plog_count_hot(const struct plog *l, int64_t now_us)
+{
+	const struct page_cache *c = &l->cache;
+	int64_t limit =
+		c->window_bytes_min > 0 ? i64_min(c->window_bytes_min, HOT_BYTES) : HOT_BYTES;
+
+	for (size_t i = 0; i < ARRAY_LEN(c->marks); i++)
+		if (now_us - c->marks[i].at_us <= HOT_US)
+			return i64_min(l->fresh_bytes - c->marks[i].fresh_bytes, limit);
+	return 0;
+}
+
+static enum err run_open(struct plog *l, struct log_lookup *q)
+{
+	/* A failure is left for a reader to report. */
+	return plog_use(l, plog_segment_of(l, q->key[0])) == ERR_PENDING ? ERR_PENDING : ERR_OK;
+}
+
+static bool open_segment(struct plog *l, int32_t i)
+{
+	struct log_lookup q = { .run = run_open, .key = { l->v[i].base } };
+
+	return plog_look_up(l, &q) == ERR_OK && l->v[i].file;
+}
 
 static bool is_before(struct log_position a, struct log_position b)
 {
@@ -53,7 +92,7 @@ bool plog_take_stale(struct plog *l, int64_t window_bytes, int64_t now_ms,
 	i = plog_segment_of(l, c->released.segment_base);
 	bool is_whole = i < l->n - 1 && l->v[i].base < needed.segment_base;
 
-	if ((!is_whole && needed.at - c->released.at < STEP_BYTES) || plog_use(l, i) != ERR_OK)
+	if ((!is_whole && needed.at - c->released.at < STEP_BYTES) || !open_segment(l, i))
 		return false;
 	*out = (struct writeback_chunk){ file_get(l->v[i].file), 0,
 					 is_whole ? l->v[i].bytes : needed.at };

@@ -5,10 +5,10 @@
  * Finding the end: the end of the segment when all of it is wanted, else the ring, else the index
  * and a hop over the last few batches only. */
 #include "broker/log/holes.h"
+#include "broker/log/lookup.h"
 #include "broker/log/state.h"
 
-/* How much of the newest part is taken to be in the page cache without asking. */
-#define HOT_BYTES (INT64_C(64) << 20)
+#define VERIFY_BYTES (64 << 10)
 #define BARE_MAX 1000 /* batches without records that one read passes; each may be a file to open */
 
 /* The first batch of a read. */
@@ -31,7 +31,7 @@ static const struct recent_batch *recent(const struct plog *, uint32_t k);
 static int64_t recent_size(const struct plog *, uint32_t k);
 static enum err find_spot(struct plog *, int64_t offset, struct spot *);
 static bool recent_spot(const struct plog *, int64_t offset, struct spot *);
-static bool cursor_spot(struct plog *, int64_t offset, struct spot *);
+static enum err cursor_spot(struct plog *, int64_t offset, struct spot *);
 static void keep_cursor(struct plog *, int64_t offset, int64_t next_offset, int32_t segment,
 			int64_t at);
 static enum err find_end(struct plog *, const struct spot *, const struct limits *,
@@ -42,30 +42,179 @@ static enum err hop_from(struct plog *, const struct spot *, const struct limits
 			 struct boundary *);
 static enum err indexed_start(struct plog *, const struct spot *, const struct limits *,
 			      int64_t *from);
-static bool is_cold(const struct plog *, const struct plog_read *, int32_t segment);
 static int64_t guess_position(const struct plog *, int32_t segment, int64_t offset);
+
+static bool is_in_page_cache(const struct plog_read *span)
+{
+	return !span->file->ops->is_warm || span->file->ops->is_warm(span->file, span->at, span->n);
+}
+
+static bool is_cached(const struct plog *l, const struct plog_read *span, int32_t segment)
+{
+	int64_t from_end = -span->at, hot_bytes = plog_count_hot(l, span->cached_us);
+
+	for (int32_t i = segment; i < l->n && from_end <= hot_bytes; i++)
+		from_end += l->v[i].bytes;
+	return from_end <= hot_bytes || is_in_page_cache(span);
+}
+
+/* A shard would wait for a bad sector at each attempt to send it.  It counts as damage, which the
+ * scrubber repairs. */
+static enum err load_span(const struct plog_read *span)
+{
+	struct log_walk walk = { .file = span->file };
+	enum err e = ERR_OK;
+	uint8_t *chunk;
+
+	span->file->ops->warm(span->file, span->at, span->n);
+	if (is_in_page_cache(span))
+		return ERR_OK;
+	chunk = mem_alloc(VERIFY_BYTES);
+	for (int64_t done = 0; done < span->n && !e; done += VERIFY_BYTES)
+		e = log_walk_read(&walk, chunk, (size_t)i64_min(VERIFY_BYTES, span->n - done),
+				  span->at + done);
+	mem_free(chunk);
+	return e ? ERR_CORRUPT : ERR_OK;
+}
+
+static void note_read(struct plog *l, int64_t offset, int32_t segment, const struct plog_read *span)
+{
+	plog_note_reader(l, offset, segment, span);
+	keep_cursor(l, offset, span->next_offset, segment, span->at + span->n);
+}
+
+/* The key is the offset and the number of bare batches to pass. */
+static enum err run_read(struct plog *l, struct log_lookup *q)
+{
+	struct plog_read *span = &q->out.span;
+	int64_t offset = q->key[0];
+	enum err e = find_span(l, offset, (int)q->key[1], q->in.bound, q->in.max_bytes,
+			       q->in.min_one, span);
+	int32_t segment;
+
+	q->bytes = e == ERR_PENDING
+			   ? i64_min(q->in.max_bytes, plog_bytes_between(l, offset, q->in.bound))
+			   : span->n;
+	if (e || span->n == 0)
+		return e;
+	segment = plog_segment_of(l, span->first_offset);
+	if (l->home.is_snapshot)
+		e = load_span(span);
+	if (l->home.is_snapshot || l->home.no_wait)
+		span->cached_us = env_mono_us(l->home.env);
+	if (l->home.no_wait && !is_cached(l, span, segment))
+		e = ERR_PENDING;
+	if (e || l->home.is_snapshot) {
+		file_put(span->file);
+		span->file = NULL;
+	} else {
+		note_read(l, offset, segment, span);
+	}
+	return e;
+}
+
+static bool accept_read(struct plog *l, struct log_lookup *q, const struct log_lookup *done)
+{
+	struct plog_read *span = &q->out.span;
+	int32_t segment = plog_segment_of(l, span->first_offset);
+	bool is_one_batch = span->n > done->in.max_bytes;
+
+	if (span->n == 0)
+		return q->in.bound <= done->in.bound && q->in.max_bytes <= done->in.max_bytes &&
+		       q->in.min_one == done->in.min_one;
+	if (span->next_offset > q->in.bound || !l->v[segment].file ||
+	    (span->n > q->in.max_bytes && !(q->in.min_one && is_one_batch)))
+		return false;
+	span->file = file_get(l->v[segment].file);
+	span->cold = true;
+	note_read(l, q->key[0], segment, span);
+	return true;
+}
+
+static enum err read_span(struct plog *l, int64_t offset, int n_bare, int64_t bound,
+			  int64_t max_bytes, bool min_one, struct plog_read *out)
+{
+	struct log_lookup q = {
+		.run = run_read,
+		.accept = accept_read,
+		.key = { offset, n_bare },
+		.in = { .bound = i64_min(bound, l->end),
+			.max_bytes = max_bytes,
+			.min_one = min_one },
+	};
+	enum err e = plog_look_up(l, &q);
+
+	*out = e ? (struct plog_read){ .first_offset = offset, .next_offset = offset } : q.out.span;
+	return e;
+}
 
 enum err plog_read(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes, bool min_one,
 		   struct plog_read *out)
 {
-	return find_span(l, offset, 0, bound, max_bytes, min_one, out);
+	return read_span(l, offset, 0, bound, max_bytes, min_one, out);
 }
 
 enum err plog_read_records(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
 			   bool min_one, struct plog_read *out)
 {
-	return find_span(l, offset, BARE_MAX, bound, max_bytes, min_one, out);
+	return read_span(l, offset, BARE_MAX, bound, max_bytes, min_one, out);
 }
 
-/* The last one below the bound is not passed: by it the reader gets there.  What goes wrong behind
- * one he meets with his next read, at the offset where it is. */
-static void pass_bare(struct plog *l, int n, int64_t bound, struct spot *spot)
+enum err plog_locate(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
+		     struct plog_read *out)
 {
+	return find_span(l, offset, 0, bound, max_bytes, true, out);
+}
+
+/* A header of size 0 stands for none. */
+static enum err run_read_header(struct plog *l, struct log_lookup *q)
+{
+	struct plog_read span;
+	struct log_walk walk;
+	enum err e = plog_locate(l, q->key[0], q->in.bound, 1, &span);
+
+	if (e || span.n == 0)
+		return e;
+	plog_walk_span(l, &span, &walk);
+	if (log_walk_next(&walk) == LOG_WALK_BATCH)
+		q->out.header = walk.batch;
+	else
+		e = walk.err ? walk.err : ERR_CORRUPT;
+	q->out.header.at = NULL;
+	file_put(span.file);
+	return e;
+}
+
+static bool accept_header(struct plog *l, struct log_lookup *q, const struct log_lookup *done)
+{
+	return q->out.header.size > 0 || done->in.bound == l->end;
+}
+
+enum err plog_read_header(struct plog *l, int64_t offset, struct batch *out)
+{
+	struct log_lookup q = { .run = run_read_header,
+				.accept = accept_header,
+				.key = { offset },
+				.in.bound = l->end };
+	enum err e = plog_look_up(l, &q);
+
+	if (e || q.out.header.size == 0)
+		return e ? e : ERR_NOT_FOUND;
+	*out = q.out.header;
+	return ERR_OK;
+}
+
+/* The last one below the bound is not passed: the reader needs it to get there.  An error behind
+ * one is left for the next read, at the offset where it is. */
+static enum err pass_bare(struct plog *l, int n, int64_t bound, struct spot *spot)
+{
+	enum err e = ERR_OK;
 	struct spot next;
 
 	while (n-- > 0 && spot->size == BATCH_HEADER_BYTES && spot->next_offset < bound &&
-	       find_spot(l, spot->next_offset, &next) == ERR_OK && next.next_offset <= bound)
+	       (e = find_spot(l, spot->next_offset, &next)) == ERR_OK && next.next_offset <= bound)
 		*spot = next;
+	return e == ERR_PENDING ? e : ERR_OK;
 }
 
 /* No record byte is touched: the answer is a file and a range, which the connection sends. */
@@ -86,8 +235,7 @@ static enum err find_span(struct plog *l, int64_t offset, int n_bare, int64_t bo
 		return ERR_OK;
 	if ((e = find_spot(l, offset, &spot)) != ERR_OK)
 		return e == ERR_NOT_FOUND ? ERR_OK : plog_fail(l, e);
-	pass_bare(l, n_bare, limits.bound, &spot);
-	if ((e = plog_use(l, spot.segment)) != ERR_OK)
+	if ((e = pass_bare(l, n_bare, limits.bound, &spot)) || (e = plog_use(l, spot.segment)))
 		return plog_fail(l, e);
 	if (spot.next_offset > limits.bound || (spot.size > max_bytes && !min_one))
 		return ERR_OK;
@@ -102,9 +250,6 @@ static enum err find_span(struct plog *l, int64_t offset, int n_bare, int64_t bo
 		.first_offset = spot.base_offset,
 		.next_offset = end.next_offset,
 	};
-	out->cold = is_cold(l, out, spot.segment);
-	plog_note_reader(l, offset, spot.segment, out);
-	keep_cursor(l, offset, end.next_offset, spot.segment, end.at);
 	return ERR_OK;
 }
 
@@ -127,21 +272,17 @@ int64_t plog_bytes_between(const struct plog *l, int64_t from, int64_t to)
 
 static enum err find_spot(struct plog *l, int64_t offset, struct spot *spot)
 {
-	if (recent_spot(l, offset, spot) || cursor_spot(l, offset, spot))
-		return ERR_OK;
-	for (int32_t i = plog_segment_of(l, offset); i < l->n; i++) {
-		struct log_walk hop;
-		enum err e = plog_use(l, i);
+	enum err e = recent_spot(l, offset, spot) ? ERR_OK : cursor_spot(l, offset, spot);
 
-		if (e == ERR_OK)
-			e = segment_seek(&l->home, &l->v[i], offset, &hop);
-		if (e == ERR_NOT_FOUND)
-			continue; /* a hole up to the next segment, left by compaction */
-		*spot = (struct spot){ i, hop.at, hop.batch.size, hop.batch.base_offset,
-				       hop.next_offset };
-		return e;
+	/* Compaction may have left a hole up to the next segment. */
+	for (int32_t i = plog_segment_of(l, offset); i < l->n && e == ERR_NOT_FOUND; i++) {
+		struct log_walk hop;
+
+		if (!(e = plog_use(l, i)) && !(e = segment_seek(&l->home, &l->v[i], offset, &hop)))
+			*spot = (struct spot){ i, hop.at, hop.batch.size, hop.batch.base_offset,
+					       hop.next_offset };
 	}
-	return ERR_NOT_FOUND;
+	return e;
 }
 
 /* Newest first: tail readers want the last batch or the one before. */
@@ -160,7 +301,7 @@ static bool recent_spot(const struct plog *l, int64_t offset, struct spot *spot)
 
 /* A cursor names the offset where some reader's last range ended; nearly always
  * he continues there. */
-static bool cursor_spot(struct plog *l, int64_t offset, struct spot *spot)
+static enum err cursor_spot(struct plog *l, int64_t offset, struct spot *spot)
 {
 	for (int i = 0; i < CURSORS_MAX; i++) {
 		const struct read_cursor *c = &l->cursors[i];
@@ -171,15 +312,15 @@ static bool cursor_spot(struct plog *l, int64_t offset, struct spot *spot)
 			continue;
 		k = plog_segment_of(l, offset);
 		if (l->v[k].base != c->segment_base || plog_use(l, k) != ERR_OK)
-			return false;
-		log_walk_init(&hop, l->v[k].file, c->at, l->v[k].bytes, l->v[k].base);
+			return ERR_NOT_FOUND;
+		segment_walk_from(&l->home, &l->v[k], c->at, &hop);
 		if (log_walk_next(&hop) != LOG_WALK_BATCH)
-			return false;
+			return hop.err == ERR_PENDING ? ERR_PENDING : ERR_NOT_FOUND;
 		*spot = (struct spot){ k, hop.at, hop.batch.size, hop.batch.base_offset,
 				       hop.next_offset };
-		return true;
+		return ERR_OK;
 	}
-	return false;
+	return ERR_NOT_FOUND;
 }
 
 /* Moves the reader's cursor on, or takes the one least recently made. */
@@ -244,7 +385,7 @@ static enum err hop_from(struct plog *l, const struct spot *spot, const struct l
 	*end = (struct boundary){ spot->at + spot->size, spot->next_offset };
 	if ((e = indexed_start(l, spot, limits, &from)) != ERR_OK)
 		return e;
-	log_walk_init(&hop, s->file, i64_max(from, end->at), s->bytes, s->base);
+	segment_walk_from(&l->home, s, i64_max(from, end->at), &hop);
 	while (log_walk_next(&hop) == LOG_WALK_BATCH) {
 		*end = (struct boundary){ hop.at, i64_min(hop.batch.base_offset, limits->bound) };
 		if (hop.next > limits->at_most || hop.next_offset > limits->bound)
@@ -260,41 +401,24 @@ static enum err indexed_start(struct plog *l, const struct spot *spot, const str
 			      int64_t *from)
 {
 	struct segment *s = &l->v[spot->segment];
-	struct index *ix = &s->index[INDEX_OFFSET];
 	struct index_entry first = { -1, INT64_MAX }, entry;
 	bool by_offset = limits->bound < plog_segment_end(l, spot->segment);
 	int32_t at = 0;
-	enum err e;
+	enum err e = ERR_OK;
 
 	*from = 0;
-	e = segment_open_index(&l->home, s, INDEX_OFFSET);
-	if (e == ERR_OK && limits->at_most < s->bytes)
-		e = index_floor(ix, INDEX_BY_VALUE, limits->at_most - 1, &first, &at);
+	if (limits->at_most < s->bytes)
+		e = segment_search_index(&l->home, s, INDEX_OFFSET, INDEX_BY_VALUE,
+					 limits->at_most - 1, &first, &at);
 	if (e == ERR_OK && at >= 0 && by_offset) {
-		e = index_floor(ix, INDEX_BY_OFFSET, limits->bound - 1, &entry, &at);
+		e = segment_search_index(&l->home, s, INDEX_OFFSET, INDEX_BY_OFFSET,
+					 limits->bound - 1, &entry, &at);
 		if (e == ERR_OK && at >= 0 && entry.value < first.value)
 			first = entry;
 	}
-	if (e != ERR_OK)
-		return e == ERR_CORRUPT ? ERR_OK : e;
-	if (at >= 0 && segment_entry_ok(s, &first))
+	if (e == ERR_OK && at >= 0 && (e = segment_check_entry(&l->home, s, &first)) == ERR_OK)
 		*from = first.value;
-	return ERR_OK;
-}
-
-/* Bytes of the last 64 MiB that this process wrote itself, and has not released, are in the page
- * cache, or the machine has worse problems; of others the kernel is asked. */
-static bool is_cold(const struct plog *l, const struct plog_read *span, int32_t segment)
-{
-	int64_t from_end = -span->at, hot_bytes = i64_min(l->fresh_bytes, HOT_BYTES);
-
-	for (int32_t i = segment; i < l->n && from_end <= HOT_BYTES; i++)
-		from_end += l->v[i].bytes;
-	if (l->cache.window_bytes_min > 0)
-		hot_bytes = i64_min(hot_bytes, l->cache.window_bytes_min);
-	if (from_end <= hot_bytes)
-		return false;
-	return span->file->ops->is_warm && !span->file->ops->is_warm(span->file, span->at, span->n);
+	return e == ERR_CORRUPT ? ERR_OK : e;
 }
 
 /* Exact near the end, in proportion elsewhere: no I/O. */

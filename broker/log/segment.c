@@ -88,7 +88,7 @@ enum err segment_open(const struct segment_home *home, struct segment *s)
 
 	if (s->file)
 		return ERR_OK;
-	if (home->loan)
+	if (home->loan || home->no_wait)
 		return ERR_PENDING;
 	segment_path(path, home, s->base, ".log");
 	e = note_opened(home, s,
@@ -120,7 +120,7 @@ static enum err open_index(const struct segment_home *home, struct segment *s, e
 
 	if (s->index[kind].file)
 		return ERR_OK;
-	if (home->loan)
+	if (home->loan || home->no_wait)
 		return ERR_PENDING;
 	segment_path(path, home, s->base, index_suffix(kind));
 	s->index[kind].n_open = home->n_open;
@@ -355,7 +355,7 @@ enum err segment_seek(const struct segment_home *home, struct segment *s, int64_
 	if ((e = segment_open(home, s)) != ERR_OK ||
 	    (e = start_of(home, s, offset, &from)) != ERR_OK)
 		return e;
-	log_walk_init(hop, s->file, from.value, s->bytes, s->base);
+	segment_walk_from(home, s, from.value, hop);
 	while ((state = log_walk_next(hop)) == LOG_WALK_BATCH)
 		if (batch_last_offset(&hop->batch) >= offset)
 			return ERR_OK;
@@ -364,16 +364,46 @@ enum err segment_seek(const struct segment_home *home, struct segment *s, int64_
 	return state == LOG_WALK_END ? ERR_NOT_FOUND : ERR_CORRUPT;
 }
 
+void segment_walk_from(const struct segment_home *home, const struct segment *s, int64_t at,
+		       struct log_walk *hop)
+{
+	log_walk_init(hop, s->file, at, s->bytes, s->base);
+	hop->no_wait = home->no_wait;
+}
+
+/* The size of the active segment's index is known, so a search that ends in its tail needs no file. */
+enum err segment_search_index(const struct segment_home *home, struct segment *s,
+			      enum index_kind kind, enum index_field by, int64_t key,
+			      struct index_entry *out, int32_t *at)
+{
+	struct index *ix = &s->index[kind];
+	enum err e = segment_open_index(home, s, kind);
+
+	if (e && !(home->no_wait && s->base == home->active_base))
+		return e;
+	ix->no_wait = home->no_wait;
+	e = index_floor(ix, by, key, out, at);
+	ix->no_wait = false;
+	return e;
+}
+
 /* Cheap insurance against an index that lies: one read of 61 bytes. */
-bool segment_entry_ok(const struct segment *s, const struct index_entry *entry)
+enum err segment_check_entry(const struct segment_home *home, const struct segment *s,
+			     const struct index_entry *entry)
 {
 	struct log_walk hop;
 
 	if (entry->value < 0 || entry->value >= s->bytes)
-		return false;
-	log_walk_init(&hop, s->file, entry->value, s->bytes, s->base);
-	return log_walk_next(&hop) == LOG_WALK_BATCH &&
-	       batch_last_offset(&hop.batch) == entry->offset;
+		return ERR_CORRUPT;
+	segment_walk_from(home, s, entry->value, &hop);
+	if (log_walk_next(&hop) == LOG_WALK_BATCH && batch_last_offset(&hop.batch) == entry->offset)
+		return ERR_OK;
+	return hop.err == ERR_PENDING ? ERR_PENDING : ERR_CORRUPT;
+}
+
+bool segment_entry_ok(const struct segment *s, const struct index_entry *entry)
+{
+	return segment_check_entry(&(struct segment_home){ 0 }, s, entry) == ERR_OK;
 }
 
 /* The last time entry; a closed segment's was written by segment_finish. */
@@ -385,9 +415,13 @@ enum err segment_max_time(const struct segment_home *home, struct segment *s)
 
 	if (s->max_time_ms != TIME_UNKNOWN)
 		return ERR_OK;
+	if (home->no_wait)
+		return ERR_PENDING;
 	if ((e = segment_open_index(home, s, INDEX_TIME)) != ERR_OK)
 		return e;
 	if (index_count(ix) == 0) {
+		if (!s->dirty)
+			index_close(ix);
 		s->max_time_ms = TIME_NONE;
 		return ERR_OK;
 	}
@@ -484,17 +518,15 @@ static enum err start_of(const struct segment_home *home, struct segment *s, int
 	int32_t at;
 	enum err e;
 
-	if ((e = segment_open_index(home, s, INDEX_OFFSET)) != ERR_OK)
-		return e;
-	e = index_floor(&s->index[INDEX_OFFSET], INDEX_BY_OFFSET, offset, &entry, &at);
-	if (e == ERR_IO)
-		return e;
+	e = segment_search_index(home, s, INDEX_OFFSET, INDEX_BY_OFFSET, offset, &entry, &at);
 	if (e != ERR_OK || at < 0)
-		return ERR_OK;
-	if (segment_entry_ok(s, &entry)) {
+		return e == ERR_CORRUPT ? ERR_OK : e;
+	if ((e = segment_check_entry(home, s, &entry)) == ERR_OK)
 		*from = entry;
-		return ERR_OK;
-	}
+	if (e != ERR_CORRUPT)
+		return e;
+	if (home->is_snapshot)
+		return ERR_OK; /* the segment may have been truncated meanwhile */
 	log_warn("log", "an index entry is invalid: reading from the start of the segment",
 		 F_Z("dir", home->dir), F_I64("segment", s->base), F_I64("offset", entry.offset));
 	return ERR_OK;

@@ -20,6 +20,10 @@ struct segment_home {
 	struct env *env;
 	const char *dir;
 	const char *more; /* behind every name: ".cleaned" of one that is being made; or NULL */
+	/* lookup.h */
+	int64_t active_base; /* valid with no_wait */
+	bool no_wait;        /* a lookup runs on the shard */
+	bool is_snapshot, is_blocking;
 	/* the segment at swap_base has .swap behind its names for now (segment_swap.h) */
 	bool has_swap;
 	int64_t swap_base;
@@ -37,6 +41,7 @@ struct segment {
 	int32_t *n_open;           /* the home's */
 	struct index index[INDEX_KINDS];
 	uint64_t used; /* the log's clock at the last use */
+	uint32_t stamp; /* identifies it to snapshots (lookup.c); 0 in a new or replaced one */
 	bool dirty;    /* bytes not known to be on the device: keep the files open */
 	bool is_gone;  /* somebody took its .log away */
 };
@@ -87,8 +92,17 @@ must_check enum err segment_reindex(const struct segment_home *, struct segment 
 /* Hops to the first batch whose last offset is >= offset; ERR_NOT_FOUND past the last. */
 must_check enum err segment_seek(const struct segment_home *, struct segment *, int64_t offset,
 				 struct log_walk *);
+/* log_walk_init from `at` to the segment's end, and index_floor; both respect home->no_wait. */
+void segment_walk_from(const struct segment_home *, const struct segment *, int64_t at,
+		       struct log_walk *);
+must_check enum err segment_search_index(const struct segment_home *, struct segment *,
+					 enum index_kind, enum index_field, int64_t key,
+					 struct index_entry *, int32_t *at);
 /* Does an entry of the offset index name the last offset of the batch at its position? */
 bool segment_entry_ok(const struct segment *, const struct index_entry *);
+/* The same for lookups.  ERR_CORRUPT: it does not, or its batch cannot be read; ERR_PENDING. */
+must_check enum err segment_check_entry(const struct segment_home *, const struct segment *,
+					const struct index_entry *);
 /* Makes max_time_ms known. */
 must_check enum err segment_max_time(const struct segment_home *, struct segment *);
 /* Removes the files of indexes that could not be written, so that the next start rebuilds them. */

@@ -47,7 +47,7 @@ void plog_forget_positions(struct plog *l)
 
 enum err plog_fail(struct plog *l, enum err e)
 {
-	if (e != ERR_IO)
+	if (e != ERR_IO || l->home.is_snapshot)
 		return e;
 	if (!l->failed) {
 		log_error("log", "the log has failed after an I/O error, which is never retried",
@@ -113,17 +113,11 @@ int32_t plog_segment_of(const struct plog *l, int64_t offset)
 }
 
 /* The least recently used clean segment gives up its file; dirty ones must keep theirs. */
-enum err plog_use(struct plog *l, int32_t i)
+void plog_close_oldest(struct plog *l)
 {
 	struct segment *oldest = NULL;
 	int open = 0;
-	enum err e;
 
-	l->v[i].used = ++l->clock;
-	if (l->v[i].file) {
-		open_files_use(&l->files);
-		return ERR_OK;
-	}
 	for (int32_t k = 0; k < l->n - 1; k++) {
 		struct segment *s = &l->v[k];
 
@@ -135,9 +129,25 @@ enum err plog_use(struct plog *l, int32_t i)
 	}
 	if (open >= OPEN_SEGMENTS_MAX)
 		segment_close(oldest);
+}
+
+enum err plog_use(struct plog *l, int32_t i)
+{
+	enum err e;
+
+	l->v[i].used = ++l->clock;
+	if (l->v[i].file) {
+		open_files_use(&l->files);
+		return ERR_OK;
+	}
+	if (l->home.no_wait)
+		return ERR_PENDING;
+	plog_close_oldest(l);
 	e = segment_open(&l->home, &l->v[i]);
 	if (e == ERR_NOFILES && open_files_squeeze(&l->files))
 		e = segment_open(&l->home, &l->v[i]);
+	if (!e && l->home.is_snapshot) /* ends the kernel's read-ahead before the first read */
+		l->v[i].file->ops->warm(l->v[i].file, 0, 0);
 	open_files_use(&l->files);
 	return e;
 }

@@ -113,6 +113,10 @@ static inline enum err plog_check_writable(const struct plog *l)
 {
 	return l->failed ? ERR_IO : l->home.loan ? ERR_PENDING : ERR_OK;
 }
+static inline const struct log_loader *plog_get_loader(const struct plog *l)
+{
+	return l->files.home && !l->home.is_blocking ? l->files.home->loader : NULL;
+}
 static inline int64_t plog_segment_end(const struct plog *l, int32_t i)
 {
 	return i + 1 < l->n ? l->v[i + 1].base : l->end;
@@ -127,6 +131,7 @@ enum err plog_fail_midway(struct plog *, enum err e); /* marks it failed and ret
 struct segment *plog_push_segment(struct plog *, int64_t base, int64_t bytes);
 /* The segment that holds offset: the last with base <= offset, or the first. */
 int32_t plog_segment_of(const struct plog *, int64_t offset);
+void plog_close_oldest(struct plog *); /* if many old segments are open */
 /* Opens segment i's .log file, closing a file used long ago when many are open; before anything
  * that reads it or writes to it. */
 must_check enum err plog_use(struct plog *, int32_t i);

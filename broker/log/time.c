@@ -1,5 +1,6 @@
 /* time.c - offsets by timestamp (ListOffsets): the time index leads to the batch, the batch's
  * records to the record.  Off the hot path: allocates and decompresses. */
+#include "broker/log/lookup.h"
 #include "broker/log/state.h"
 #include "common/base/log.h"
 #include "common/wire/codec.h"
@@ -22,15 +23,16 @@ static enum err seek_time(struct plog *, struct segment *, const struct wanted *
 static enum err search_batch(const struct log_walk *, const struct wanted *, struct plog_time *);
 static enum err load_records(const struct log_walk *, uint8_t *raw, struct codec_buf *,
 			     struct str *records);
-static enum err largest(struct plog *, int64_t *max_time_ms);
 
 static const struct plog_time nothing = { .offset = -1,
 					  .timestamp_ms = TIME_NONE,
 					  .leader_epoch = -1 };
 
 /* Segments whose youngest record is too old are skipped by one number each. */
-enum err plog_find_time(struct plog *l, int64_t timestamp_ms, int64_t bound, struct plog_time *out)
+static enum err run_find_time(struct plog *l, struct log_lookup *q)
 {
+	int64_t timestamp_ms = q->key[0];
+	struct plog_time *out = &q->out.time;
 	struct wanted wanted = { timestamp_ms, l->start };
 	enum err e = ERR_OK;
 
@@ -48,22 +50,76 @@ enum err plog_find_time(struct plog *l, int64_t timestamp_ms, int64_t bound, str
 		if (e != ERR_OK)
 			return plog_fail(l, e);
 	}
-	if (out->offset >= bound)
-		*out = nothing;
 	return ERR_OK;
+}
+
+/* "None" holds as long as no such record may have been appended. */
+static bool accept_time(struct plog *l, struct log_lookup *q, const struct log_lookup *done)
+{
+	int64_t end = done->in.bound;
+
+	if (q->out.time.offset >= 0)
+		return q->out.time.offset >= l->start;
+	for (int32_t i = plog_segment_of(l, end); i < l->n && end < l->end; i++)
+		if (l->v[i].max_time_ms >= q->key[0])
+			return false;
+	return true;
+}
+
+enum err plog_find_time(struct plog *l, int64_t timestamp_ms, int64_t bound, struct plog_time *out)
+{
+	struct log_lookup q = { .run = run_find_time,
+				.accept = accept_time,
+				.key = { timestamp_ms },
+				.in.bound = l->end };
+	enum err e = plog_look_up(l, &q);
+
+	*out = e || q.out.time.offset >= bound ? nothing : q.out.time;
+	return e;
+}
+
+static enum err run_load_times(struct plog *l, struct log_lookup *q)
+{
+	enum err e = ERR_OK;
+
+	for (int32_t i = 0; i < l->n && !e; i++)
+		e = segment_max_time(&l->home, &l->v[i]);
+	q->out.numbers[0] = e; /* a mere forecast does not fail the log */
+	return e == ERR_PENDING ? e : ERR_OK;
+}
+
+/* The times that a job has read are in the segments, so only its failure is of use. */
+static bool accept_times(struct plog *l, struct log_lookup *q, const struct log_lookup *done)
+{
+	(void)l, (void)done;
+	return q->out.numbers[0] != ERR_OK;
+}
+
+enum err plog_load_times(struct plog *l)
+{
+	struct log_lookup q = { .run = run_load_times, .accept = accept_times };
+	enum err e = l->failed ? ERR_IO : plog_look_up(l, &q);
+
+	return e ? e : (enum err)q.out.numbers[0];
+}
+
+enum err plog_get_max_time(struct plog *l, int64_t *timestamp_ms)
+{
+	enum err e = plog_load_times(l);
+
+	*timestamp_ms = TIME_NONE;
+	for (int32_t i = plog_segment_of(l, l->start); i < l->n && !e; i++)
+		*timestamp_ms = i64_max(*timestamp_ms, l->v[i].max_time_ms);
+	return plog_fail(l, e);
 }
 
 enum err plog_find_max_time(struct plog *l, int64_t bound, struct plog_time *out)
 {
 	int64_t max_time_ms;
-	enum err e;
+	enum err e = plog_get_max_time(l, &max_time_ms);
 
 	*out = nothing;
-	if (l->failed)
-		return ERR_IO;
-	if ((e = largest(l, &max_time_ms)) != ERR_OK)
-		return plog_fail(l, e);
-	return max_time_ms < 0 ? ERR_OK : plog_find_time(l, max_time_ms, bound, out);
+	return max_time_ms < 0 ? e : plog_find_time(l, max_time_ms, bound, out);
 }
 
 /* The header tells first and last time of a batch; nearly always they are milliseconds apart. */
@@ -128,8 +184,9 @@ enum err plog_find_readable(struct plog *l, int64_t from, int64_t end, struct ab
 	return e == ERR_OK || e == ERR_NOT_FOUND ? ERR_OK : plog_fail(l, e);
 }
 
-enum err plog_first_since(struct plog *l, int64_t timestamp_ms, int64_t *out_offset)
+static enum err run_first_since(struct plog *l, struct log_lookup *q)
 {
+	int64_t timestamp_ms = q->key[0], *out_offset = &q->out.numbers[0];
 	struct wanted wanted = { timestamp_ms, l->start };
 	enum err e = ERR_NOT_FOUND;
 	struct log_walk hop;
@@ -152,17 +209,13 @@ enum err plog_first_since(struct plog *l, int64_t timestamp_ms, int64_t *out_off
 	return e == ERR_NOT_FOUND ? ERR_OK : plog_fail(l, e);
 }
 
-static enum err largest(struct plog *l, int64_t *max_time_ms)
+enum err plog_first_since(struct plog *l, int64_t timestamp_ms, int64_t *out_offset)
 {
-	*max_time_ms = TIME_NONE;
-	for (int32_t i = plog_segment_of(l, l->start); i < l->n; i++) {
-		enum err e = segment_max_time(&l->home, &l->v[i]);
+	struct log_lookup q = { .run = run_first_since, .key = { timestamp_ms } };
+	enum err e = plog_look_up(l, &q);
 
-		if (e != ERR_OK)
-			return e;
-		*max_time_ms = i64_max(*max_time_ms, l->v[i].max_time_ms);
-	}
-	return ERR_OK;
+	*out_offset = q.out.numbers[0];
+	return e;
 }
 
 static enum err search_segment(struct plog *l, struct segment *s, const struct wanted *wanted,
@@ -188,11 +241,9 @@ static enum err seek_time(struct plog *l, struct segment *s, const struct wanted
 {
 	struct index_entry entry = { s->base, TIME_NONE };
 	int32_t at;
-	enum err e = segment_open_index(&l->home, s, INDEX_TIME);
+	enum err e = segment_search_index(&l->home, s, INDEX_TIME, INDEX_BY_VALUE,
+					  wanted->timestamp_ms, &entry, &at);
 
-	if (e == ERR_OK)
-		e = index_floor(&s->index[INDEX_TIME], INDEX_BY_VALUE, wanted->timestamp_ms, &entry,
-				&at);
 	if (e == ERR_OK)
 		e = segment_seek(&l->home, s, i64_max(entry.offset, wanted->from_offset), hop);
 	return e;
@@ -232,13 +283,11 @@ static enum err load_records(const struct log_walk *hop, uint8_t *raw, struct co
 			     struct str *records)
 {
 	struct codec_state *codecs;
-	size_t n = (size_t)hop->batch.size, got;
+	size_t n = (size_t)hop->batch.size;
 	enum err e;
 
-	if ((e = hop->file->ops->read(hop->file, raw, n, hop->at, &got)) != ERR_OK)
+	if ((e = log_walk_read(hop, raw, n, hop->at)) != ERR_OK)
 		return e;
-	if (got < n)
-		return ERR_CORRUPT;
 	*records = (struct str){ (const char *)raw + BATCH_HEADER_BYTES, n - BATCH_HEADER_BYTES };
 	if ((hop->batch.attributes & BATCH_CODEC_MASK) == CODEC_NONE)
 		return ERR_OK;

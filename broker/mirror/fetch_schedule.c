@@ -3,6 +3,7 @@
  * A change of the log may fail the partition, which then leaves: mp->partition is NULL. */
 #include <stdio.h>
 
+#include "broker/log/lookup.h"
 #include "broker/mirror/fetch_priv.h"
 #include "broker/shard/serve/append_mirrored.h"
 #include "common/base/log.h"
@@ -20,19 +21,8 @@
 static enum err read_header(void *arg, int64_t offset, struct batch *b)
 {
 	struct partition *p = arg;
-	uint8_t header[BATCH_HEADER_BYTES];
-	struct plog_read span;
-	size_t got = 0;
-	enum err e = plog_read(p->log, offset, plog_end(p->log), 1, true, &span);
 
-	if (e || span.n == 0)
-		return e ? e : ERR_NOT_FOUND;
-	e = span.file->ops->read(span.file, header, sizeof(header), span.at, &got);
-	file_put(span.file);
-	if (!e && batch_view(b, header, (int64_t)got) != BATCH_OK)
-		e = ERR_CORRUPT;
-	b->at = NULL;
-	return e;
+	return plog_read_header(p->log, offset, b);
 }
 
 struct copy_view fetch_make_view(struct mirror_partition *mp)

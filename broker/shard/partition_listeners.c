@@ -7,6 +7,7 @@
 #include "broker/shard/replication/follow.h"
 #include "broker/shard/replication/reconcile.h"
 #include "broker/shard/replication/replica_report.h"
+#include "broker/shard/serve/cold_read.h"
 #include "broker/shard/serve/delayed_produce.h"
 #include "broker/shard/serve/delete_records.h"
 #include "broker/shard/serve/read.h"
@@ -154,6 +155,13 @@ const struct partition_listener partition_listeners[] = {
 	  .failed = delete_records_fail,
 	  .closed = delete_records_fail },
 	{ .change_ended = resume_reads },
+	{ .lost_leadership = cold_read_interrupt,
+	  .changing = cold_read_note_changing,
+	  .change_ended = cold_read_wake,
+	  .stalled = cold_read_wake,
+	  .failed = cold_read_interrupt,
+	  .closed = cold_read_interrupt,
+	  .freed = cold_read_forget },
 	{ .lost_leadership = wake_fetches, .failed = wake_fetches, .closed = complete_fetches },
 };
 const size_t partition_n_listeners = sizeof(partition_listeners) / sizeof(*partition_listeners);

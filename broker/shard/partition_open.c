@@ -262,6 +262,9 @@ static struct partition *partition_new(struct shard *s, const struct image_topic
 	list_init(&p->saves);
 	list_init(&p->waits);
 	list_init(&p->watches);
+	list_init(&p->cold_loads);
+	list_init(&p->disk_waiters);
+	list_init(&p->in_refused_reads);
 	list_init(&p->deletes);
 	list_init(&p->gates);
 	list_init(&p->hw_lagging);

@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 
 #include "broker/shard/dirs/dir_assignments.h"
+#include "broker/shard/serve/cold_read.h"
 #include "broker/shard/tasks/maintenance.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/base/ctl.h"
@@ -64,6 +65,7 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	timer_init(&s->throttle_timer, on_throttle_timer, s);
 	timer_init(&s->lag_timer, on_lag_timer, s);
 	maintenance_init(s);
+	cold_read_init(s);
 	flushing_init(s);
 	s->dynamic = b->conf->dynamic;
 	if (id == 0)
@@ -106,6 +108,7 @@ void shard_free(struct shard *s)
 	scrub_run_free(s);
 	MAP_FOR (slot, &s->partitions)
 		partition_free(slot->value);
+	cold_read_free(s);
 	removal_forget(s);
 	dir_assignments_free(s);
 	map_fini(&s->partitions);

@@ -7,6 +7,7 @@
 #include "broker/share/dead_letters.h"
 
 #include "broker/coord/connections.h"
+#include "broker/log/lookup.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/serve/append.h"
@@ -475,13 +476,14 @@ static void start_read(struct letter_queue *q)
 	static const struct replay_ops ops = { take_record, end_read };
 	struct plog *log = q->source->log;
 	int64_t from = i64_max(q->cursor->next, plog_start(log));
-	struct plog_read first;
+	struct batch first;
+	enum err e = q->reads_one_batch ? plog_read_header(log, from, &first) : ERR_NOT_FOUND;
 
-	q->read_end = 0;
-	if (q->reads_one_batch && !plog_read(log, from, plog_end(log), 1, true, &first)) {
-		q->read_end = first.n > 0 ? first.next_offset : 0;
-		file_put(first.file);
+	if (e == ERR_PENDING) {
+		end_attempt(q, PAUSE_MIN_MS);
+		return;
 	}
+	q->read_end = e ? 0 : batch_last_offset(&first) + 1;
 	q->stage = QUEUE_READING;
 	hold_bytes(q, READ_BYTES);
 	q->replay =

@@ -8,6 +8,7 @@
 #include "broker/coord/share/state_client.h"
 #include "broker/core/share/deliveries.h"
 #include "broker/shard/partition/listener.h"
+#include "broker/shard/serve/cold_read.h"
 #include "broker/share/share_call.h"
 #include "common/base/map.h"
 #include "common/env/nudge.h"
@@ -67,6 +68,7 @@ struct share_leader {
 	int32_t state_epoch;
 	int32_t former_epoch, read_epoch; /* leader epochs: stored before the load; stored by it */
 	int64_t latest_offset;            /* when the load began */
+	int64_t began_wall_ms;            /* the same */
 	uint64_t checks_wanted, checks_begun, checks_passed;
 	int64_t confirmed_ms; /* when the state was last known to be current */
 	int32_t n_failures;   /* in a row; no records are delivered meanwhile */
@@ -82,8 +84,7 @@ struct share_leader {
 	int64_t led_at_us;       /* until then no successor had loaded the state */
 
 	/* leader_read.c */
-	struct warm_job *warming;
-	int64_t warm_from, warm_to; /* the offsets that were read ahead last */
+	struct disk_waiter waiter;
 	bool is_yielding;           /* a long scan continues with the timer */
 	enum err log_error;         /* the partition is to go offline */
 
@@ -129,7 +130,9 @@ int64_t leader_get_bound(const struct share_leader *); /* consumers read up to h
 /* The lowest offset that could be acquired now; -1: there is none. */
 int64_t leader_find_available(struct share_leader *);
 void leader_acquire(struct share_leader *, struct share_op *, struct lock_holder);
-void leader_stop_warming(struct share_leader *);
+/* After ERR_PENDING: it is due again when the read may succeed.  An error: it must not wait. */
+enum kerr leader_wait_for_disk(struct share_leader *);
+void leader_count_disk_wait(struct share_op *);
 
 /* share_call.c */
 void calls_serve_waiters(struct share_leader *);

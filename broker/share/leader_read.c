@@ -1,7 +1,7 @@
 /* leader_read.c - finds the batches for an acquisition in the log.
  *
  * Only batch headers are read.  The response gets ranges of the segment files, which are sent with
- * sendfile.  Data outside the page cache is read ahead by a job before any of it is acquired. */
+ * sendfile.  Data outside the page cache is loaded (cold_read.h) before any of it is acquired. */
 #include "broker/core/share/acquisition.h"
 #include "broker/log/batch_walk.h"
 #include "broker/log/holes.h"
@@ -14,17 +14,11 @@
 #define PASSED_MAX 32 /* unwanted batches in a row, after which the index is faster */
 #define SPANS_MAX 256
 
-struct warm_job {
-	struct job job;
-	struct share_leader *leader; /* NULL: it was closed */
-	int64_t from;
-	struct plog_read chunk;
-};
-
 struct scan {
 	struct share_leader *leader;
 	struct share_op *op;
 	struct acquisition acquisition;
+	struct plog_read chunk;
 	int32_t n_headers, spans_cap;
 	int64_t reach; /* only transaction markers lie between the last span and this position */
 	bool is_over;
@@ -50,43 +44,32 @@ int64_t leader_find_available(struct share_leader *l)
 
 /* ---- cold data ------------------------------------------------------------------------------- */
 
-static void warm_chunk(struct job *job)
+static void resume_leader(struct disk_waiter *w)
 {
-	const struct plog_read *chunk = &CONTAINER_OF(job, struct warm_job, job)->chunk;
-
-	chunk->file->ops->warm(chunk->file, chunk->at, chunk->n);
+	leader_mark_due(CONTAINER_OF(w, struct share_leader, waiter));
 }
 
-static void on_chunk_warm(struct job *job)
+enum kerr leader_wait_for_disk(struct share_leader *l)
 {
-	struct warm_job *w = CONTAINER_OF(job, struct warm_job, job);
+	enum kerr e = cold_read_check_wait(l->partition);
 
-	if (w->leader) {
-		w->leader->warming = NULL;
-		w->leader->warm_from = w->from;
-		w->leader->warm_to = w->chunk.next_offset;
-		leader_mark_due(w->leader);
-	}
-	file_put(w->chunk.file);
-	mem_free(w);
+	if (!e)
+		cold_read_wait(l->partition, &l->waiter, resume_leader);
+	return e;
 }
 
-static void start_warming(struct share_leader *l, int64_t from, const struct plog_read *chunk)
+void leader_count_disk_wait(struct share_op *op)
 {
-	if (l->warming)
-		return;
-	l->warming = mem_alloc(sizeof(*l->warming));
-	*l->warming =
-		(struct warm_job){ { .work = warm_chunk, .done = on_chunk_warm }, l, from, *chunk };
-	file_get(chunk->file);
-	env_submit(l->home->shard->env, &l->warming->job);
+	if (op->cold_since_us)
+		op->disk_wait_us += env_mono_us(op->call->call.to->env) - op->cold_since_us;
+	op->cold_since_us = 0;
 }
 
-void leader_stop_warming(struct share_leader *l)
+static enum kerr suspend_scan(struct scan *s)
 {
-	if (l->warming)
-		l->warming->leader = NULL;
-	l->warming = NULL;
+	s->is_over = true;
+	s->op->cold_since_us = env_mono_us(s->leader->home->shard->env);
+	return leader_wait_for_disk(s->leader);
 }
 
 /* ---- the response's budget ------------------------------------------------------------------- */
@@ -131,7 +114,9 @@ static struct plog_read *add_span(struct scan *s, const struct log_walk *walk)
 	}
 	op->spans[op->n_spans] = (struct plog_read){ .file = file_get(walk->file),
 						     .at = walk->at,
-						     .first_offset = walk->batch.base_offset };
+						     .first_offset = walk->batch.base_offset,
+						     .cached_us = s->chunk.cached_us,
+						     .disk = s->chunk.disk };
 	return &op->spans[op->n_spans++];
 }
 
@@ -204,7 +189,6 @@ static enum err walk_chunk(struct scan *s, const struct plog_read *chunk)
 		if (++s->n_headers == HEADERS_MAX)
 			s->is_over = s->leader->is_yielding = true;
 	} while (!s->is_over && n_passed < PASSED_MAX &&
-		 (!chunk->cold || walk.next_offset < s->leader->warm_to) &&
 		 acquisition_find_next(&s->acquisition) < chunk->next_offset);
 	return ERR_OK;
 }
@@ -219,36 +203,50 @@ static enum kerr report_read_error(struct share_leader *l, enum err e, int64_t o
 	return KERR_KAFKA_STORAGE_ERROR;
 }
 
-/* A chunk that was just read ahead counts as warm, or memory pressure could stall the reader. */
+/* A chunk that a job has just read counts as cached, or memory pressure could stall the reader.
+ * An older one does not: the second read loads it again. */
+static enum err find_chunk(struct partition *p, int64_t offset, int64_t bound,
+			   struct plog_read *chunk)
+{
+	enum err e = plog_read_records(p->log, offset, bound, CHUNK_BYTES, true, chunk);
+
+	if (chunk->cold && cold_read_is_old(chunk, env_mono_us(p->shard->env))) {
+		file_put(chunk->file);
+		e = plog_read_records(p->log, offset, bound, CHUNK_BYTES, true, chunk);
+	}
+	cold_read_note_disk(p, chunk);
+	return e;
+}
+
 static enum kerr read_chunk(struct scan *s, int64_t offset, int64_t bound)
 {
 	struct share_leader *l = s->leader;
 	enum kerr refusal = scrubbing_admits(l->partition, offset, &bound);
-	struct plog_read chunk;
 	enum err e;
 
 	if (refusal)
 		return refusal;
-	e = plog_read_records(l->partition->log, offset, bound, CHUNK_BYTES, true, &chunk);
-	if (e || chunk.n == 0) {
+	e = find_chunk(l->partition, offset, bound, &s->chunk);
+	if (e == ERR_PENDING)
+		return suspend_scan(s);
+	if (e || s->chunk.n == 0)
 		s->is_over = true;
-	} else if (chunk.cold && (offset < l->warm_from || offset >= l->warm_to)) {
-		start_warming(l, offset, &chunk);
-		s->is_over = true;
-	} else {
-		e = walk_chunk(s, &chunk);
-	}
-	file_put(chunk.file);
+	else
+		e = walk_chunk(s, &s->chunk);
+	file_put(s->chunk.file);
 	if (!e || e == ERR_NOT_FOUND)
 		return KERR_NONE;
 	return report_read_error(l, e, s->acquisition.position);
 }
 
 /* After a truncation the aborted transactions may have to be read back first. */
-static enum kerr load_transactions(struct share_leader *l)
+static enum kerr load_transactions(struct scan *s)
 {
+	struct share_leader *l = s->leader;
 	enum err e = l->conf.is_read_committed ? partition_know_producers(l->partition) : ERR_OK;
 
+	if (e == ERR_PENDING)
+		return suspend_scan(s);
 	if (e && !partition_note_full(l->partition, e))
 		l->log_error = e;
 	return e ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
@@ -276,9 +274,12 @@ void leader_acquire(struct share_leader *l, struct share_op *op, struct lock_hol
 					   .now_ms = env_mono_ms(l->home->shard->env),
 					   .batch_size = op->call->batch_size,
 					   .is_record_limit = op->call->is_record_limit } };
-	enum kerr e = load_transactions(l);
-	int64_t bound = leader_get_bound(l), offset;
+	int64_t bound, offset;
+	enum kerr e;
 
+	leader_count_disk_wait(op);
+	e = load_transactions(&s);
+	bound = leader_get_bound(l);
 	while (!e && !s.is_over && (offset = acquisition_find_next(&s.acquisition)) < bound)
 		e = read_chunk(&s, offset, bound);
 	acquisition_finish(&s.acquisition);

@@ -69,6 +69,7 @@ void leader_begin_load(struct share_leader *l)
 	l->stage = r->leader_epoch > 0 ? STAGE_SUMMARIZE : STAGE_READ;
 	l->former_epoch = -1;
 	l->load = ++l->home->n_loads;
+	l->began_wall_ms = env_wall_ms(l->home->shard->env);
 	l->latest_offset = leader_get_bound(l);
 	if (l->latest_offset == r->high_watermark)
 		l->latest_offset = i64_max(l->latest_offset, r->epoch_start);
@@ -108,7 +109,7 @@ static void reload(struct share_leader *l)
 static enum err resolve_start(const struct share_leader *l, int64_t *start)
 {
 	const struct partition *p = l->partition;
-	int64_t since_ms = env_wall_ms(p->shard->env) - l->conf.reset_duration_ms;
+	int64_t since_ms = l->began_wall_ms - l->conf.reset_duration_ms;
 	struct plog_time found = { .offset = -1 };
 	enum err e = ERR_OK;
 
@@ -171,6 +172,7 @@ static void finish_read(struct share_leader *l)
 {
 	struct delivery_rules rules = make_rules(&l->conf);
 	int64_t start;
+	enum err e;
 
 	/* A reset between the two operations makes the former leader epoch meaningless. */
 	if (l->op.state_epoch != l->state_epoch && get_metadata(l)->cuts.n > 0) {
@@ -187,9 +189,11 @@ static void finish_read(struct share_leader *l)
 	l->checks_passed = l->checks_begun;
 	if (l->op.start_offset >= 0) {
 		load_ranges(l, &rules);
-	} else if (resolve_start(l, &start) == ERR_OK) {
+	} else if ((e = resolve_start(l, &start)) == ERR_OK) {
 		deliveries_init(&l->deliveries, &rules, start);
 		l->stage = STAGE_STORE_START;
+	} else if (e == ERR_PENDING && leader_wait_for_disk(l) == KERR_NONE) {
+		return; /* the state is read again then */
 	} else {
 		leader_close(l, KERR_KAFKA_STORAGE_ERROR,
 			     "the log cannot be searched for share.auto.offset.reset");
@@ -378,6 +382,8 @@ static void send_for_stage(struct share_leader *l)
 {
 	if (!leader_has_state(l) && get_metadata(l)->is_recovering)
 		return; /* the cut of an unclean election is not recorded yet */
+	if (!leader_has_state(l) && l->waiter.resume)
+		return;
 	switch (l->stage) {
 	case STAGE_SUMMARIZE: send_op(l, SHARE_STATE_SUMMARIZE); break;
 	case STAGE_INSPECT:

@@ -190,7 +190,7 @@ void leader_close(struct share_leader *l, enum kerr e, const char *message)
 	calls_complete(&l->acks_writing, e, message);
 	calls_complete(&l->acks_queued, e, message);
 	leader_drop_state(l);
-	leader_stop_warming(l);
+	cold_read_cancel(&l->waiter);
 	timer_clear(p->shard->env, &l->timer);
 	list_remove(&l->in_shard);
 	list_remove(&l->in_partition);

@@ -47,6 +47,7 @@ static void finish_call(struct share_call *c)
 
 	for (struct share_op *op = c->ops; op; op = op->next) {
 		list_remove(&op->waiting);
+		leader_count_disk_wait(op);
 		op->at = NULL;
 	}
 	c->is_parked = false;
@@ -215,7 +216,7 @@ void calls_serve_waiters(struct share_leader *l)
 		if (try_call(c, false)) {
 			finish_call(c);
 			node = l->waiters.next;
-		} else if (l->warming) {
+		} else if (l->waiter.resume) {
 			return;
 		} else {
 			node = node->next;

@@ -34,6 +34,7 @@ struct share_op {
 	int32_t n_acquired, n_spans;
 	bool must_confirm; /* the records may be sent only after a SHARE_CONFIRM */
 	int64_t log_end_at_arrival, locked_until_ms;
+	int64_t disk_wait_us, cold_since_us; /* the latter: 0 unless its records are cold */
 	uint64_t load; /* of the state from which they were acquired */
 
 	/* The owner's, while the call waits. */

@@ -10,12 +10,17 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <stdatomic.h>
 #include <stdio.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <sys/uio.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 /* Pieces of one pwritev (IOV_MAX is 1024, and the array is on the stack); bytes read at once to
@@ -24,6 +29,12 @@ enum { IOV_AT_ONCE = 64, WARM_BYTES = 64 << 10, DEPTH_MAX = 32 };
 enum { ROOM_BYTES = 64 << 10 }; /* behind a file's end: the least that was reserved */
 /* Descriptors that no FILE_KEPT gets: a flush needs one, and what it flushes can close then. */
 enum { LAST_FILES = 4 };
+/* The kernel cuts a request for read-ahead to the device's window, by default this one. */
+enum { READ_AHEAD_STEP = 128 << 10, READ_AHEAD_MAX = 2 << 20 };
+enum { MINCORE_PAGES = 4096 };
+enum { CACHESTAT_SYSCALL = 451 }; /* Linux 6.5; older headers lack it */
+
+static bool may_use_cachestat = true, may_use_mincore = true;
 
 void files_open_standard(void)
 {
@@ -35,6 +46,8 @@ void files_open_standard(void)
 struct posix_file {
 	struct file file;
 	char *path;
+	_Atomic int disk;
+	_Atomic bool is_cold; /* see note_cold */
 };
 
 static enum err failed(const char *op, const char *path);
@@ -172,22 +185,156 @@ static enum err posix_read(struct file *f, void *to, size_t n, int64_t at, size_
 	return ERR_OK;
 }
 
+/* ---- the page cache -------------------------------------------------------------------------- */
+
+static bool ask_cachestat(int fd, int64_t at, int64_t n)
+{
+	int64_t page = sysconf(_SC_PAGESIZE);
+	uint64_t range[2] = { (uint64_t)at, (uint64_t)n },
+		 counts[5] = { 0 }; /* cached pages first */
+
+	return syscall(CACHESTAT_SYSCALL, fd, range, counts, 0) == 0 &&
+	       (int64_t)counts[0] > (at + n - 1) / page - at / page;
+}
+
+static bool ask_mincore(int fd, int64_t at, int64_t n)
+{
+	int64_t page = sysconf(_SC_PAGESIZE), end = at + n;
+	unsigned char pages[MINCORE_PAGES];
+	bool is_cached = true;
+
+	for (at -= at % page; at < end && is_cached; at += page * MINCORE_PAGES) {
+		int64_t bytes = i64_min(end - at, page * MINCORE_PAGES);
+		void *map = mmap(NULL, (size_t)bytes, PROT_READ, MAP_SHARED, fd, at);
+
+		if (map == MAP_FAILED)
+			return false;
+		is_cached = mincore(map, (size_t)bytes, pages) == 0;
+		for (int64_t i = 0; i * page < bytes && is_cached; i++)
+			is_cached = pages[i] & 1;
+		munmap(map, (size_t)bytes);
+	}
+	return is_cached;
+}
+
+/* cachestat is cheaper, but old kernels lack it, and it sees no page through overlayfs. */
+static bool has_pages(const struct file *f, int64_t at, int64_t n)
+{
+	return (may_use_cachestat && ask_cachestat(f->fd, at, n)) ||
+	       (may_use_mincore && ask_mincore(f->fd, at, n));
+}
+
+/* A filter of systemd kills the caller, so a child makes the call. */
+static bool is_syscall_allowed(long number)
+{
+	pid_t child = fork();
+	int status = 0;
+
+	if (child == 0) {
+		(void)prctl(PR_SET_DUMPABLE, 0L, 0L, 0L, 0L);
+		_exit(syscall(number, -1L, 0L, 0L, 0L) < 0 && (errno == EPERM || errno == ENOSYS));
+	}
+	return child > 0 && waitpid(child, &status, 0) == child && status == 0;
+}
+
+void files_check_cache_tests(void)
+{
+	if (prctl(PR_GET_SECCOMP, 0L, 0L, 0L, 0L) <= 0)
+		return;
+	may_use_cachestat = is_syscall_allowed(CACHESTAT_SYSCALL);
+	may_use_mincore = is_syscall_allowed(SYS_mincore);
+}
+
+/* Also with a copy of the table that wraps the calls that wait. */
+static bool is_posix_file(const struct file *f)
+{
+	return f->ops->is_warm == files_posix.is_warm;
+}
+
+void files_set_disk(struct file *f, int disk)
+{
+	if (is_posix_file(f))
+		atomic_store_explicit(&CONTAINER_OF(f, struct posix_file, file)->disk, disk,
+				      memory_order_relaxed);
+}
+
+int files_get_disk(const struct file *f)
+{
+	return is_posix_file(f) ? CONTAINER_OF(f, const struct posix_file, file)->disk : DISK_NONE;
+}
+
+/* The kernel's read-ahead leaves marks on pages, and a thread that reads a marked page submits the
+ * next I/O, which can wait.  So once a file is known to be cold, only posix_warm reads ahead. */
+static void note_cold(struct file *f)
+{
+	if (!atomic_exchange(&CONTAINER_OF(f, struct posix_file, file)->is_cold, true))
+		(void)posix_fadvise(f->fd, 0, 0, POSIX_FADV_RANDOM);
+}
+
+/* A miss with RWF_NOWAIT submits I/O too, so a cold file is tested first.  Any failure but the lack
+ * of that flag is left for a blocking read to report. */
 static enum err posix_read_cached(struct file *f, void *to, size_t n, int64_t at, size_t *got)
 {
-	for (*got = 0; *got < n;) {
+	bool is_tested = CONTAINER_OF(f, struct posix_file, file)->is_cold && may_use_mincore;
+
+	*got = 0;
+	if (is_tested && n > 0 && !has_pages(f, at, (int64_t)n))
+		return ERR_PENDING;
+	while (*got < n) {
 		struct iovec iov = { (char *)to + *got, n - *got };
 		ssize_t r = preadv2(f->fd, &iov, 1, at + (int64_t)*got, RWF_NOWAIT);
 
-		if (r < 0 && errno == EAGAIN)
-			return ERR_PENDING;
-		if (r < 0)
+		if (r < 0 && errno != EAGAIN && errno != EIO &&
+		    (is_tested || has_pages(f, at, (int64_t)n)))
 			return posix_read(f, to, n, at, got);
+		if (r < 0) {
+			note_cold(f);
+			return ERR_PENDING;
+		}
 		if (r == 0)
 			break;
 		*got += (size_t)r;
 	}
 	return ERR_OK;
 }
+
+static void start_read_ahead(const struct file *f, int64_t at, int64_t n)
+{
+	for (int64_t end = at + n; at < end; at += READ_AHEAD_STEP)
+		(void)posix_fadvise(f->fd, at, i64_min(READ_AHEAD_STEP, end - at),
+				    POSIX_FADV_WILLNEED);
+}
+
+/* Reads the range, because read-ahead returns before the device has responded.  The reader of a
+ * long range is likely to continue, so the device goes on while this range is sent. */
+static void posix_warm(struct file *f, int64_t at, int64_t n)
+{
+	char *chunk = mem_grow(NULL, WARM_BYTES);
+	int64_t end = at + n;
+
+	note_cold(f);
+	start_read_ahead(f, at, n + (n >= WARM_BYTES ? i64_min(2 * n, READ_AHEAD_MAX) : 0));
+	while (at < end && pread(f->fd, chunk, (size_t)i64_min(WARM_BYTES, end - at), at) > 0)
+		at += WARM_BYTES;
+	mem_free(chunk);
+}
+
+/* cachestat also counts pages whose read is in progress or has failed; mincore does not.  So the
+ * latter decides for a cold file, and for others a read of the last byte, whose page is there. */
+static bool posix_is_warm(struct file *f, int64_t at, int64_t n)
+{
+	char byte;
+	struct iovec iov = { &byte, 1 };
+
+	if (n <= 0)
+		return true;
+	if (CONTAINER_OF(f, struct posix_file, file)->is_cold && may_use_mincore)
+		return ask_mincore(f->fd, at, n);
+	return has_pages(f, at, n) &&
+	       (preadv2(f->fd, &iov, 1, at + n - 1, RWF_NOWAIT) >= 0 || errno != EAGAIN);
+}
+
+/* ---- sizes, syncs and names ------------------------------------------------------------------ */
 
 static enum err posix_size(struct file *f, int64_t *bytes)
 {
@@ -467,34 +614,6 @@ static enum err posix_space(struct env *env, const char *path, int64_t *free_byt
 	*free_bytes = (int64_t)(v.f_bavail * v.f_frsize);
 	*total_bytes = (int64_t)(v.f_blocks * v.f_frsize);
 	return ERR_OK;
-}
-
-/* Reads the range, because readahead(2) returns before the device has answered and the sendfile
- * that follows would then wait for it on the actor's thread. */
-static void posix_warm(struct file *f, int64_t at, int64_t n)
-{
-	char *page = mem_alloc(WARM_BYTES);
-	readahead(f->fd, at, (size_t)n);
-	for (int64_t end = at + n; at < end; at += WARM_BYTES) {
-		if (pread(f->fd, page, (size_t)i64_min(WARM_BYTES, end - at), at) <= 0)
-			break;
-	}
-	mem_free(page);
-}
-
-/* Its first and last byte speak for the range: the kernel reads ahead and evicts in runs.  File
- * systems that cannot tell (EOPNOTSUPP) are taken at their best. */
-static bool posix_is_warm(struct file *f, int64_t at, int64_t n)
-{
-	const int64_t probes[2] = { at, at + n - 1 };
-
-	for (int i = 0; i < 2; i++) {
-		char byte;
-		struct iovec iov = { &byte, 1 };
-		if (preadv2(f->fd, &iov, 1, probes[i], RWF_NOWAIT) < 0 && errno == EAGAIN)
-			return false;
-	}
-	return true;
 }
 
 static enum err failed_quietly(int quiet_errno, enum err quiet, const char *op, const char *path)

@@ -491,6 +491,7 @@ static void net_move(struct conn *c, struct env *to, void (*moved)(void *arg, st
 /* The count of the target grows at once, so that listeners do not pile onto it meanwhile. */
 static void depart(struct conn *c)
 {
+	conn_abandon_load(c);
 	list_remove(&c->in_all);
 	atomic_fetch_sub_explicit(&c->loop->n_conns, 1, memory_order_relaxed);
 	atomic_fetch_add_explicit(&c->move_to->n_conns, 1, memory_order_relaxed);

@@ -5,16 +5,26 @@
  * it say MSG_MORE so that header and data share packets.  The stage is forgotten with the turn:
  * what the socket did not take is read again next time.
  *
- * With TLS all spans are copied into the stage and sealed there, unless the kernel encrypts. */
+ * With TLS all spans are copied into the stage and sealed there, unless the kernel encrypts.
+ *
+ * A file span is in the page cache when it is pushed.  If a slow peer keeps it waiting, it is
+ * tested again, and a job loads what was evicted. */
 #include "common/net/tls.h"
 #include "common/base/endian.h"
 #include "common/base/log.h"
+#include "common/env/files_posix.h"
 #include <errno.h>
 #include <sys/sendfile.h>
 #include <unistd.h>
 
-enum { SHORT_BYTES = 256 };
+enum { SHORT_BYTES = 256, CACHED_US = 500000 };
 _Static_assert(COPY_SPAN_MAX + FILE_BUFFERED_MAX <= STAGE_BYTES, "a short span must fit the stage");
+
+struct span_load {
+	struct job job;
+	struct conn *conn; /* NULL: it has closed or moved */
+	struct span span;
+};
 
 struct gather {
 	int n; /* entries of loop->iov */
@@ -35,6 +45,96 @@ static enum err send_memory(struct conn *, size_t *budget);
 static enum err send_file(struct conn *, size_t *budget);
 static void sent(struct conn *, size_t n);
 static enum err send_sealed(struct conn *, size_t *budget);
+
+/* ---- evicted spans --------------------------------------------------------------------------- */
+
+static void set_span(struct conn *c, struct conn_out *o, const struct span *s)
+{
+	o->span = *s;
+	o->cached_to = s->at + s->n;
+	o->cached_us = s->file ? env_mono_us(&c->loop->env) : 0;
+}
+
+/* Twice what a turn sends, so that a test or a load serves several turns. */
+static int64_t get_window(const struct conn_out *o)
+{
+	return i64_min(o->span.n, 2 * (int64_t)BYTES_PER_TURN);
+}
+
+static void note_cached(struct conn *c, struct conn_out *o)
+{
+	o->cached_to = o->span.at + get_window(o);
+	o->cached_us = env_mono_us(&c->loop->env);
+}
+
+/* Can this turn send from the span without waiting for the disk? */
+static bool check_cached(struct conn *c, struct conn_out *o)
+{
+	struct file *f = o->span.file;
+
+	if (!f || !f->ops->is_warm)
+		return true;
+	if (o->span.at + i64_min(o->span.n, BYTES_PER_TURN) <= o->cached_to &&
+	    env_mono_us(&c->loop->env) - o->cached_us <= CACHED_US)
+		return true;
+	if (!f->ops->is_warm(f, o->span.at, get_window(o)))
+		return false;
+	note_cached(c, o);
+	return true;
+}
+
+static void run_load(struct job *job)
+{
+	const struct span *s = &CONTAINER_OF(job, struct span_load, job)->span;
+
+	s->file->ops->warm(s->file, s->at, s->n);
+}
+
+/* The span now counts as cached, or memory pressure could stop the output for good. */
+static void finish_load(struct job *job)
+{
+	struct span_load *load = CONTAINER_OF(job, struct span_load, job);
+	struct conn *c = load->conn;
+
+	if (c) {
+		c->load = NULL;
+		note_cached(c, nth(c, 0));
+		conn_flush_soon(c);
+	}
+	file_put(load->span.file);
+	mem_free(load);
+}
+
+/* False: the first span is being loaded. */
+static bool prepare_first(struct conn *c)
+{
+	const struct conn_out *o;
+
+	if (c->load || c->out_n == 0 || check_cached(c, nth(c, 0)))
+		return !c->load;
+	o = nth(c, 0);
+	c->load = mem_alloc(sizeof(*c->load));
+	*c->load = (struct span_load){
+		.job = { .disk = files_get_disk(o->span.file),
+			 .priority = JOB_READ,
+			 .bytes = get_window(o),
+			 .work = run_load,
+			 .done = finish_load },
+		.conn = c,
+		.span = { .file = file_get(o->span.file), .at = o->span.at, .n = get_window(o) },
+	};
+	env_submit(&c->loop->env, &c->load->job);
+	return false;
+}
+
+void conn_abandon_load(struct conn *c)
+{
+	if (c->load)
+		c->load->conn = NULL;
+	c->load = NULL;
+}
+
+/* ---- output ---------------------------------------------------------------------------------- */
 
 /* Takes the references of all spans.  The frame's four-byte size, if there are frames, travels in
  * the ring entry of its first span, so a frame costs no buffer of its own. */
@@ -58,10 +158,13 @@ void conn_push(struct conn *c, const struct span *v, int n)
 			buf_put(v[i].buf);
 			file_put(v[i].file);
 		} else if (!taken) {
-			first->span = v[i];
+			set_span(c, first, &v[i]);
 			taken = true;
 		} else {
-			*push(c) = (struct conn_out){ .span = v[i] };
+			struct conn_out *o = push(c);
+
+			*o = (struct conn_out){ 0 };
+			set_span(c, o, &v[i]);
 		}
 	}
 	c->out_bytes += size + (c->unframed ? 0 : SIZE_BYTES);
@@ -74,21 +177,21 @@ enum err conn_flush(struct conn *c, bool *more)
 	enum err e = ERR_OK;
 	int64_t before = c->out_bytes;
 	bool seals = c->tls && tls_seals(c->tls);
-	while (seals && conn_has_output(c) && !c->blocked && budget > 0 && !e)
+	while (seals && conn_has_output(c) && !c->blocked && budget > 0 && !e && prepare_first(c))
 		e = send_sealed(c, &budget);
-	while (!seals && c->out_n > 0 && !c->blocked && budget > 0 && !e) {
+	while (!seals && c->out_n > 0 && !c->blocked && budget > 0 && !e && prepare_first(c)) {
 		const struct conn_out *o = nth(c, 0);
 		e = o->size_left == 0 && is_long(o) ? send_file(c, &budget)
 						    : send_memory(c, &budget);
 	}
-	if (c->tls && !seals && c->blocked)
+	if (c->tls && !seals && (c->blocked || c->load))
 		tls_push(c);
 	if (c->tls && c->state == CONN_FINISHING && c->out_n == 0 &&
 	    !(seals && conn_has_output(c)) && !e)
 		tls_bye(c);
 	if (c->state == CONN_FINISHING && c->out_bytes < before)
 		c->progress_us = env_mono_us(&c->loop->env);
-	*more = !e && conn_has_output(c) && !c->blocked;
+	*more = !e && conn_has_output(c) && !c->blocked && !c->load;
 	return e;
 }
 
@@ -99,6 +202,7 @@ bool conn_has_output(const struct conn *c)
 
 void conn_write_fini(struct conn *c)
 {
+	conn_abandon_load(c);
 	while (c->out_n > 0)
 		pop(c);
 	mem_free(c->ring);
@@ -189,7 +293,7 @@ static void gather(struct conn *c, size_t budget, struct gather *g)
 	for (uint32_t i = 0; i < c->out_n && !g->err; i++) {
 		if (g->bytes >= budget || g->n + 2 > IOV_MAX_OUT)
 			return;
-		if (!gather_one(c, nth(c, i), g))
+		if ((i > 0 && !check_cached(c, nth(c, i))) || !gather_one(c, nth(c, i), g))
 			return;
 	}
 }
@@ -224,8 +328,6 @@ static bool gather_one(struct conn *c, const struct conn_out *o, struct gather *
 	return true;
 }
 
-/* Cold spans were warmed by the io pool before the reply was sent (fetch.c), so this
- * reads the page cache. */
 static enum err stage_read(const struct conn_out *o, size_t n, uint8_t *to)
 {
 	size_t got;
@@ -325,6 +427,8 @@ static enum err stage_all(struct conn *c, size_t room, size_t *n)
 		const struct conn_out *o = nth(c, i);
 		size_t k = size_min(o->size_left, room - *n);
 
+		if (i > 0 && !check_cached(c, nth(c, i)))
+			break;
 		memcpy(to + *n, o->size + SIZE_BYTES - o->size_left, k);
 		*n += k;
 		k = size_min((size_t)o->span.n, room - *n);

@@ -69,6 +69,7 @@ struct conn_out {
 	struct span span;         /* what is left of it */
 	uint8_t size[SIZE_BYTES]; /* the frame's size, on its first span */
 	uint8_t size_left;
+	int64_t cached_to, cached_us; /* a file span was in the page cache up to there, then */
 };
 
 struct dial;
@@ -93,6 +94,7 @@ struct conn {
 	struct conn_out *ring;
 	uint32_t out_at, out_n, out_cap;
 	int64_t out_bytes;
+	struct span_load *load; /* the output waits for this job; or NULL */
 	/* dialling and moving */
 	struct dial *dial;
 	struct mail moving;
@@ -128,6 +130,7 @@ void conn_read_fini(struct conn *);
 void conn_push(struct conn *, const struct span *, int n);
 void conn_forget_stage(struct loop *);
 enum err conn_flush(struct conn *, bool *more); /* more: the turn's budget is used up */
+void conn_abandon_load(struct conn *);
 void conn_write_fini(struct conn *);
 /* dial.c, listener.c */
 struct conn *dial_conn(struct env *, const struct peer_addr *, const struct conn_events *,

@@ -12,6 +12,7 @@
 #include "kafka/list_offsets.h"
 #include "tests/lib/test.h"
 #include "tests/sim/world/disk.h"
+#include "tests/sim/world/observe_log.h"
 
 #define SESSION 5
 #define BATCH_BYTES 4096
@@ -369,7 +370,7 @@ static void show_log(const struct partition *p, struct text *t)
 		uint8_t bytes[BATCH_BYTES];
 		struct plog_read part;
 		struct batch b;
-		enum err e = plog_read(p->log, at, plog_end(p->log), 1, true, &part);
+		enum err e = observe_span(p->log, at, plog_end(p->log), 1, true, &part);
 		bool is_whole;
 
 		ASSERT(!e && part.n > 0 && part.n <= (int64_t)sizeof(bytes));

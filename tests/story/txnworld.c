@@ -18,6 +18,7 @@
 #include "tests/lib/test.h"
 #include "tests/sim/world/disk.h"
 #include "tests/sim/world/net.h"
+#include "tests/sim/world/observe_log.h"
 
 #define ID STR("payments")
 #define TIMEOUT_MS 60000
@@ -268,7 +269,8 @@ static void tell_log(struct txn_world *w, const struct sim_topic *t, int number,
 	while (p && *told < plog_end(p->log)) {
 		struct plog_read part;
 		struct batch b;
-		enum err e = plog_read(p->log, *told, plog_end(p->log), sizeof(bytes), true, &part);
+		enum err e =
+			observe_span(p->log, *told, plog_end(p->log), sizeof(bytes), true, &part);
 
 		ASSERT(!e && part.n > 0 && part.n <= (int64_t)sizeof(bytes));
 		ASSERT(disk_copy_out(part.file, part.at, (size_t)part.n, bytes));

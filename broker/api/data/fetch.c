@@ -1,19 +1,23 @@
 /* Fetch(1).  Phase 1 finds out what is asked (fetch_plan.c: the request and its session) and sends
  * each shard the partitions it owns (serve/read.c).  Phase 2 ends when enough came back, at the
  * deadline, or when another request waits behind this one: what is still out is called back, reads
- * beyond max_bytes are shortened (read_limit.c), cold files are read ahead by a job, and the
- * reply is spliced out of the segments. */
+ * beyond max_bytes are shortened (read_limit.c), and the reply is spliced out of the segments.
+ * A reply that would be empty only because its records are cold waits for them first. */
 #include "broker/api/data/fetch.h"
 
 #include "broker/api/data/fetch_plan.h"
 #include "broker/api/data/leader_hints.h"
 #include "broker/client/quota/charge.h"
+#include "broker/shard/serve/cold_read.h"
 #include "broker/shard/serve/read.h"
 #include "broker/api/handlers.h"
 #include "common/wire/marker.h"
 #include "kafka/fetch.h"
 
-#define READ_COMMITTED 1 /* isolation_level */
+#define READ_COMMITTED 1          /* isolation_level */
+#define RELOAD_ROUNDS 2           /* while one span is loaded, another may be evicted */
+#define DISK_WAIT_MS 10000        /* well below the request timeouts of clients */
+#define FOLLOWER_DISK_WAIT_MS 100 /* a follower takes a late response for a silent leader */
 
 struct fetch_work {
 	struct req *q;
@@ -21,10 +25,11 @@ struct fetch_work {
 	struct read_call *calls; /* by shard */
 	int32_t n_out;           /* calls and cancels under way, and one for phase 1 */
 	int32_t n_calls;
+	int32_t n_reloads;
 	bool is_finishing, is_late, is_granted;
+	bool may_wait_for_disk;
 	int64_t min_bytes, max_bytes;
 	struct timer deadline;
-	struct job warm;
 };
 
 static void route(struct req *, struct fetch_work *);
@@ -37,9 +42,9 @@ static void on_deadline(void *arg);
 static void on_release(struct req *);
 static bool start_shortening(struct req *);
 static void on_shortened(struct call *);
-static bool start_warming(struct req *);
-static void warm_work(struct job *);
-static void warm_done(struct job *);
+static void hurry_fetch(struct req *);
+static bool start_disk_wait(struct req *);
+static bool start_reloading(struct req *);
 static void fill(struct req *);
 static void fill_partition(struct req *, const struct fetch_slot *,
 			   struct fetch_response_partition *);
@@ -59,7 +64,8 @@ enum api_ret handle_fetch(struct req *q)
 		q->client->fetch_session_id = w->plan.session->id;
 	if (out->error_code != KERR_NONE)
 		return API_DONE;
-	q->hurry = finish;
+	q->hurry = hurry_fetch;
+	w->may_wait_for_disk = w->plan.replica < 0 || in->max_wait_ms <= 0;
 	q->release = on_release;
 	timer_init(&w->deadline, on_deadline, q);
 	w->n_out = 1;
@@ -285,10 +291,18 @@ static void finish(struct req *q)
 		read_call_cancel(own);
 		return;
 	}
-	if (w->n_out > 0 || start_shortening(q) || start_warming(q))
+	if (w->n_out > 0 || start_disk_wait(q) || start_shortening(q) || start_reloading(q))
 		return;
 	fill(q);
 	req_done(q);
+}
+
+static void hurry_fetch(struct req *q)
+{
+	struct fetch_work *w = q->work;
+
+	w->may_wait_for_disk = false;
+	finish(q);
 }
 
 static void on_deadline(void *arg)
@@ -329,7 +343,7 @@ static bool start_shortening(struct req *q)
 	w->is_granted = true;
 	for (int32_t i = 0; i < w->plan.n; i++) {
 		struct read_op *op = w->plan.slots[i].op;
-		if (!op || !op->has_more)
+		if (!op || !op->has_more || op->is_cold)
 			continue;
 		op->granted = read_budget_take(&budget, op);
 		fits &= op->granted == op->data.n;
@@ -356,43 +370,71 @@ static void on_shortened(struct call *call)
 
 /* ---- cold files ------------------------------------------------------------------------------ */
 
-/* A reply spliced from cold pages would block this thread in sendfile; a job reads them first. */
-static bool start_warming(struct req *q)
+static bool has_only_cold_records(const struct fetch_work *w)
+{
+	bool has_cold = false;
+
+	for (int i = 0; i < w->q->shard->broker->n_shards; i++) {
+		if (w->calls[i].bytes_home > 0 || w->calls[i].found == READ_URGENT)
+			return false;
+		has_cold |= w->calls[i].cold_since_us != 0;
+	}
+	return has_cold;
+}
+
+/* Once, with all calls at home: the request becomes a long poll for the first records of any
+ * partition.  True: it may have ended already. */
+static bool start_disk_wait(struct req *q)
 {
 	struct fetch_work *w = q->work;
-	bool cold = false;
+	bool must_wait = w->may_wait_for_disk && !w->is_late && has_only_cold_records(w);
 
-	for (int32_t i = 0; i < w->plan.n; i++)
-		cold |= w->plan.slots[i].op && w->plan.slots[i].op->data.cold;
-	if (!cold || !q->client)
+	w->may_wait_for_disk = false;
+	if (!must_wait)
 		return false;
-	w->n_out++;
-	w->warm = (struct job){ .work = warm_work, .done = warm_done };
-	env_submit(q->shard->env, &w->warm);
+	w->is_finishing = false;
+	w->min_bytes = w->n_out = 1;
+	timer_after_ms(q->shard->env, &w->deadline,
+		       w->plan.replica < 0 ? DISK_WAIT_MS : FOLLOWER_DISK_WAIT_MS);
+	for (int i = 0; i < q->shard->broker->n_shards; i++) {
+		w->calls[i].may_wait = w->calls[i].waits_for_disk = true;
+		w->calls[i].threshold = 1;
+	}
+	for (int i = 0; i < q->shard->broker->n_shards && !w->is_finishing; i++)
+		if (w->calls[i].n > 0)
+			send_call(q, &w->calls[i]);
+	w->n_out--;
+	look(q);
 	return true;
 }
 
-static void warm_work(struct job *job)
+static void on_reloaded(void *request, void *read_op, bool is_loaded)
 {
-	struct fetch_work *w = CONTAINER_OF(job, struct fetch_work, warm);
+	struct req *q = request;
+	struct fetch_work *w = q->work;
+	struct read_op *op = read_op;
 
-	for (int32_t i = 0; i < w->plan.n; i++) {
-		const struct read_op *op = w->plan.slots[i].op;
-		if (op && op->data.cold)
-			op->data.file->ops->warm(op->data.file, op->data.at, op->data.n);
+	if (!is_loaded) {
+		read_op_release(op);
+		op->error = KERR_KAFKA_STORAGE_ERROR;
 	}
+	if (--w->n_out == 0)
+		finish(q);
 }
 
-static void warm_done(struct job *job)
+/* Records may have been evicted while the request waited for min_bytes. */
+static bool start_reloading(struct req *q)
 {
-	struct fetch_work *w = CONTAINER_OF(job, struct fetch_work, warm);
-	struct req *q = w->q;
+	struct fetch_work *w = q->work;
 
-	w->n_out--;
-	for (int32_t i = 0; i < w->plan.n; i++)
-		if (w->plan.slots[i].op)
-			w->plan.slots[i].op->data.cold = false;
-	finish(q);
+	if (w->n_reloads++ >= RELOAD_ROUNDS || !q->client)
+		return false;
+	for (int32_t i = 0; i < w->plan.n; i++) {
+		struct read_op *op = w->plan.slots[i].op;
+
+		w->n_out += op && cold_read_reload(q->shard, &op->data, on_reloaded, q, op);
+	}
+	return w->n_out > 0;
 }
 
 /* ---- the reply ------------------------------------------------------------------------------- */

@@ -8,6 +8,7 @@
 #include "broker/api/share/delivery.h"
 
 #include "broker/client/quota/charge.h"
+#include "broker/shard/serve/cold_read.h"
 
 struct owner_call {
 	struct share_call call;
@@ -262,6 +263,31 @@ static void confirm_leaders(struct delivery *d)
 	send_calls(d, calls);
 }
 
+/* The locks of records on a stalled disk end with this leader, or expire. */
+static void on_reloaded(void *delivery, void *share_op, bool is_loaded)
+{
+	struct share_op *op = share_op;
+
+	if (!is_loaded) {
+		share_op_release(op);
+		op->error = KERR_KAFKA_STORAGE_ERROR;
+	}
+	advance(delivery);
+}
+
+/* Records may have been evicted while the leaders were confirmed.  It runs twice, because they may
+ * also be evicted while others are loaded. */
+static void reload_records(struct delivery *d)
+{
+	for (int32_t i = 0; i < d->plan.n_slots && d->q->client; i++) {
+		struct share_op *op = &d->plan.slots[i].acquire;
+
+		for (int32_t k = 0; k < op->n_spans; k++)
+			d->n_out +=
+				cold_read_reload(d->q->shard, &op->spans[k], on_reloaded, d, op);
+	}
+}
+
 static struct share_op *make_release(struct req *q, const struct share_op *acquire)
 {
 	static const int8_t release = ACK_RELEASE;
@@ -316,8 +342,9 @@ static void respond(struct delivery *d)
  * so the stage itself counts as one.  The request may be gone when this returns. */
 static void advance(struct delivery *d)
 {
-	static void (*const stages[])(struct delivery *) = { send_acks, visit_first_shard,
+	static void (*const stages[])(struct delivery *) = { send_acks,       visit_first_shard,
 							     acquire_records, confirm_leaders,
+							     reload_records,  reload_records,
 							     release_unsent };
 
 	while (--d->n_out == 0) {

@@ -4,9 +4,11 @@
  *                 -> brokers: peer_send, answered                           -> one_less -> done */
 #include "broker/api/weir/positions.h"
 
+#include "broker/log/lookup.h"
 #include "broker/peer/peer_client.h"
 #include "broker/shard/base/ctl.h"
 #include "broker/shard/partition/partition.h"
+#include "broker/shard/serve/cold_read.h"
 #include "broker/share/status.h"
 #include "kafka/weir_control.h"
 
@@ -25,6 +27,9 @@ struct local { /* questions to one shard */
 	struct call call;
 	struct positions *all;
 	struct timer more;
+	struct disk_waiter waiter;
+	const Weir__Position *pending;
+	int64_t offset, now_ms; /* its retry uses the same ones */
 	struct env *env;
 	Weir__Position **v;
 	int32_t n, at;
@@ -144,11 +149,47 @@ static int64_t locate_share_group(const struct partition *p, Weir__Position *to)
 	return to->offset < 0 ? -1 : to->share->start_offset;
 }
 
-static void look_at(const struct partition *p, Weir__Position *to, int64_t now_ms)
+/* The key is the group's offset and a time; the data are the aborted transactions. */
+static enum err find_ages(struct plog *log, struct log_lookup *q)
 {
-	int64_t offset = to->share ? locate_share_group(p, to) : to->offset;
-	int64_t from = i64_max(offset, p->replica.log_start), since;
+	struct aborted aborted = { .v = (struct aborted_txn *)(uintptr_t)q->data.at,
+				   .n = (int32_t)(q->data.n / sizeof(struct aborted_txn)) };
 	struct readable next;
+	enum err e = plog_find_readable(log, q->key[0], q->in.bound,
+					(struct aborted_test){ is_aborted, &aborted }, &next);
+
+	q->out.numbers[0] = next.offset;
+	q->out.numbers[1] = next.timestamp_ms;
+	return e ? e : plog_first_since(log, q->key[1], &q->out.numbers[2]);
+}
+
+static enum err fill_ages(const struct partition *p, Weir__Position *to, int64_t from,
+			  int64_t now_ms)
+{
+	struct log_lookup q = {
+		.run = find_ages,
+		.key = { from, now_ms - LATELY_MS },
+		.in.bound = to->end,
+		.data = { (const char *)p->aborted.v,
+			  (size_t)p->aborted.n * sizeof(*p->aborted.v) },
+	};
+	enum err e = plog_look_up(p->log, &q);
+
+	if (e)
+		return e;
+	to->skipped = q.out.numbers[0] - from;
+	to->has_skipped = to->skipped > 0;
+	to->next_ms = q.out.numbers[1];
+	to->has_next_ms = to->next_ms >= 0;
+	to->lately = i64_max(to->end - q.out.numbers[2], 0);
+	to->has_lately = true;
+	return ERR_OK;
+}
+
+static enum err look_at(const struct partition *p, Weir__Position *to, int64_t offset,
+			int64_t now_ms)
+{
+	int64_t from = i64_max(offset, p->replica.log_start);
 
 	to->has_start = to->has_end = to->has_bytes = true;
 	to->start = p->replica.log_start;
@@ -156,17 +197,28 @@ static void look_at(const struct partition *p, Weir__Position *to, int64_t now_m
 	to->unstable = to->end - partition_last_stable(p);
 	to->has_unstable = to->unstable > 0;
 	if (offset < 0 || from >= to->end)
-		return;
+		return ERR_OK;
 	to->bytes = plog_bytes_between(p->log, from, to->end);
-	if (plog_find_readable(p->log, from, to->end,
-			       (struct aborted_test){ is_aborted, &p->aborted }, &next) == ERR_OK) {
-		to->has_next_ms = next.timestamp_ms >= 0;
-		to->next_ms = next.timestamp_ms;
-		to->skipped = next.offset - from;
-		to->has_skipped = to->skipped > 0;
+	return fill_ages(p, to, from, now_ms);
+}
+
+static void resume_positions(struct disk_waiter *w)
+{
+	look_on(CONTAINER_OF(w, struct local, waiter));
+}
+
+/* False: it waits for the disk.  With a stalled disk the position has no ages. */
+static bool fill_position(struct local *l, struct partition *p, Weir__Position *to)
+{
+	if (l->pending != to) {
+		l->now_ms = env_wall_ms(l->env);
+		l->offset = to->share ? locate_share_group(p, to) : to->offset;
 	}
-	to->has_lately = plog_first_since(p->log, now_ms - LATELY_MS, &since) == ERR_OK;
-	to->lately = i64_max(to->end - since, 0);
+	if (look_at(p, to, l->offset, l->now_ms) != ERR_PENDING || cold_read_check_wait(p))
+		return true;
+	l->pending = to;
+	cold_read_wait(p, &l->waiter, resume_positions);
+	return false;
 }
 
 static void look(struct call *call)
@@ -181,7 +233,6 @@ static void look(struct call *call)
 static void look_on(void *arg)
 {
 	struct local *l = arg;
-	int64_t now_ms = env_wall_ms(l->env);
 
 	for (int32_t i = 0; i < SLICE && l->at < l->n; i++, l->at++) {
 		struct partition *p;
@@ -189,8 +240,9 @@ static void look_on(void *arg)
 
 		memcpy(id.b, l->v[l->at]->topic_id.data, sizeof(id.b));
 		p = partition_find(l->call.to, id, l->v[l->at]->partition);
-		if (p && p->state == PARTITION_OPEN && partition_refusal(p) == KERR_NONE)
-			look_at(p, l->v[l->at], now_ms);
+		if (p && p->state == PARTITION_OPEN && partition_refusal(p) == KERR_NONE &&
+		    !fill_position(l, p, l->v[l->at]))
+			return;
 	}
 	if (l->at < l->n)
 		timer_after_ms(l->env, &l->more, l->all->pause_ms);

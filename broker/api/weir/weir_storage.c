@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 
 #include "broker/api/fanout.h"
+#include "broker/log/lookup.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/tasks/disk_forecast.h"
 #include "kafka/weir_storage.h"
@@ -145,12 +146,18 @@ static int32_t add_topic(struct req *q, struct fanout *f, const struct image_top
 static void answer(struct query_op *op, struct partition *p)
 {
 	struct disk_forecast_log *found;
+	enum err e;
 
 	op->error = !p                           ? KERR_NOT_LEADER_OR_FOLLOWER
 		    : p->state != PARTITION_OPEN ? partition_refusal(p)
 						 : KERR_NONE;
 	if (op->error != KERR_NONE)
 		return;
+	if ((e = plog_load_times(p->log))) {
+		op->is_pending = e == ERR_PENDING;
+		op->error = KERR_KAFKA_STORAGE_ERROR;
+		return;
+	}
 	found = mem_alloc(sizeof(*found));
 	disk_forecast_of(p, op->in[IN_OLDER_THAN], found);
 	op->out[OUT_DIR] = p->dir;

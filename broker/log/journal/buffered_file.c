@@ -22,7 +22,8 @@ static void close_view(struct file *view)
 	mem_free(get_buffer(view));
 }
 
-static enum err read_range(struct file *view, void *to, size_t n, int64_t at, size_t *got)
+static enum err read_parts(struct file *view, void *to, size_t n, int64_t at, size_t *got,
+			   bool no_wait)
 {
 	struct buffered_file *b = get_buffer(view);
 	size_t written = (size_t)file_count_written(view, at, (int64_t)n);
@@ -32,12 +33,23 @@ static enum err read_range(struct file *view, void *to, size_t n, int64_t at, si
 
 	*got = 0;
 	if (written > 0)
-		e = b->file->ops->read(b->file, to, written, at, got);
+		e = (no_wait ? file_read_cached : b->file->ops->read)(b->file, to, written, at,
+								      got);
 	if (e || *got < written || buffered <= 0)
 		return e;
 	memcpy((uint8_t *)to + written, b->bytes + from, (size_t)buffered);
 	*got += (size_t)buffered;
 	return ERR_OK;
+}
+
+static enum err read_range(struct file *view, void *to, size_t n, int64_t at, size_t *got)
+{
+	return read_parts(view, to, n, at, got, false);
+}
+
+static enum err read_cached_range(struct file *view, void *to, size_t n, int64_t at, size_t *got)
+{
+	return read_parts(view, to, n, at, got, true);
 }
 
 static enum err get_size(struct file *view, int64_t *bytes)
@@ -88,6 +100,7 @@ static bool is_range_warm(struct file *view, int64_t at, int64_t n)
 static const struct files_ops view_ops = {
 	.close = close_view,
 	.read = read_range,
+	.read_cached = read_cached_range,
 	.size = get_size,
 	.reserve = reserve_range,
 	.write_back = write_range_back,

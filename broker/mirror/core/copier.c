@@ -217,6 +217,10 @@ static enum copier_action begin_check(struct copier *c, const struct copy_view *
 		c->phase = COPIER_COPYING;
 		return COPIER_FETCH;
 	}
+	if (e == ERR_PENDING) {
+		copier_recheck(c);
+		return COPIER_RETRY;
+	}
 	if (e)
 		return retry_check(c, v);
 	/* After a restart only the last batch tells how old the copy is. */
@@ -240,6 +244,10 @@ static enum copier_action continue_search(struct copier *c, const struct copy_vi
 					 : c->differs_from - 1;
 		enum err e = v->read_header(v->arg, offset, &c->probe);
 
+		if (e == ERR_PENDING) {
+			c->phase = COPIER_LOADING;
+			return COPIER_RETRY;
+		}
 		if (e && e != ERR_NOT_FOUND)
 			return retry_check(c, v);
 		if (!e && batch_last_offset(&c->probe) < c->differs_from) {
@@ -328,6 +336,10 @@ enum copier_action copier_start(struct copier *c, const struct copy_view *v)
 {
 	if (c->phase == COPIER_STOPPED)
 		return COPIER_STOP;
+	if (c->phase == COPIER_LOADING) {
+		c->equal_end = i64_max(c->equal_end, v->start);
+		return continue_search(c, v);
+	}
 	return c->phase == COPIER_UNCHECKED ? begin_check(c, v) : COPIER_FETCH;
 }
 

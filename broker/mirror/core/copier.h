@@ -45,6 +45,7 @@ enum copier_action {
 enum copier_phase {
 	COPIER_UNCHECKED,
 	COPIER_COMPARING,
+	COPIER_LOADING, /* the next batch to compare is cold */
 	COPIER_AHEAD,
 	COPIER_COPYING,
 	COPIER_STOPPED

@@ -113,6 +113,7 @@ struct partition {
 	int64_t seen_end;       /* its files were there when the log ended here */
 	struct list waits; /* parked acks=all appends, by required offset (delayed_produce.h) */
 	struct list watches;    /* parked reads (read.h) */
+	struct list cold_loads, disk_waiters, in_refused_reads; /* cold_read.c */
 	/* On the shard's list of high watermarks that followers have not heard of. */
 	struct list hw_lagging;
 	struct list throttled;  /* on the shard's list of those whose followers wait for room */

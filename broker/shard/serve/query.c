@@ -4,6 +4,7 @@
  * the log end, REPLICA_DEBUGGER whatever this replica has. */
 #include "broker/shard/serve/query.h"
 
+#include "broker/log/lookup.h"
 #include "broker/shard/base/shard.h"
 
 enum {
@@ -19,15 +20,42 @@ enum {
 static void at_latest(struct query_op *, const struct partition *, int64_t bound);
 static void by_time(struct query_op *, struct partition *, int64_t bound);
 
+/* Returns the partition if the op has to wait for it. */
+static struct partition *run_op(const struct query_call *c, struct query_op *op)
+{
+	struct partition *p = partition_find(c->call.to, op->topic_id, op->partition);
+
+	op->is_pending = false;
+	c->answer(op, p && p->state != PARTITION_OPENING ? p : NULL);
+	if (op->is_pending && (op->error = cold_read_check_wait(p)) != KERR_NONE)
+		op->is_pending = false;
+	return op->is_pending ? p : NULL;
+}
+
+static void retry_pending(struct disk_waiter *w)
+{
+	struct query_call *c = CONTAINER_OF(w, struct query_call, waiter);
+
+	for (; c->waiting; c->waiting = c->waiting->next) {
+		struct partition *p = c->waiting->is_pending ? run_op(c, c->waiting) : NULL;
+
+		if (p) {
+			cold_read_wait(p, w, retry_pending);
+			return;
+		}
+	}
+	call_return(&c->call);
+}
+
+/* The first round starts the loads of all ops. */
 void query_call_work(struct call *call)
 {
 	struct query_call *c = CONTAINER_OF(call, struct query_call, call);
 
-	for (struct query_op *op = c->ops; op; op = op->next) {
-		struct partition *p = partition_find(call->to, op->topic_id, op->partition);
-		c->answer(op, p && p->state != PARTITION_OPENING ? p : NULL);
-	}
-	call_return(call);
+	for (struct query_op *op = c->ops; op; op = op->next)
+		(void)run_op(c, op);
+	c->waiting = c->ops;
+	retry_pending(&c->waiter);
 }
 
 /* KIP-320: an older epoch is FENCED, a newer one UNKNOWN; only then does it matter
@@ -87,13 +115,17 @@ static void at_latest(struct query_op *op, const struct partition *p, int64_t bo
 /* Nothing found is an answer (-1), except on a new leader that may not know the truth yet. */
 static void by_time(struct query_op *op, struct partition *p, int64_t bound)
 {
-	struct plog_time found;
-	enum err e;
+	struct plog_time found = { .offset = -1 };
+	int64_t *timestamp_ms = &op->in[QUERY_TIMESTAMP], max_ms;
+	enum err e = ERR_OK;
 
-	if (op->in[QUERY_TIMESTAMP] == AT_MAX_TIME)
-		e = plog_find_max_time(p->log, bound, &found);
-	else
-		e = plog_find_time(p->log, op->in[QUERY_TIMESTAMP], bound, &found);
+	/* A retry searches for the same time, or it could chase a busy log for ever. */
+	if (*timestamp_ms == AT_MAX_TIME && !(e = plog_get_max_time(p->log, &max_ms)) &&
+	    max_ms >= 0)
+		*timestamp_ms = max_ms;
+	if (*timestamp_ms != AT_MAX_TIME)
+		e = plog_find_time(p->log, *timestamp_ms, bound, &found);
+	op->is_pending = e == ERR_PENDING;
 	if (e) {
 		op->error = KERR_KAFKA_STORAGE_ERROR;
 		return;

@@ -1,4 +1,4 @@
-/* query.h - small requests that the shard of each partition serves at once: ListOffsets,
+/* query.h - small requests that the shard of each partition serves: ListOffsets,
  * OffsetForLeaderEpoch, DescribeProducers, DescribeLogDirs.
  *
  * An query_call carries the questions of one request to one shard.  `answer` runs there for each
@@ -6,6 +6,7 @@
 #pragma once
 #include "broker/shard/base/call.h"
 #include "broker/shard/partition/partition.h"
+#include "broker/shard/serve/cold_read.h"
 
 struct query_op {
 	struct query_op *next; /* of the call */
@@ -14,6 +15,7 @@ struct query_op {
 	int32_t leader_epoch; /* the asker's; -1: not checked */
 	int64_t in[3];
 	enum kerr error;
+	bool is_pending; /* set by `answer` after ERR_PENDING: it runs again (cold_read.h) */
 	int64_t out[3];
 	void *data; /* further answers: memory given by the asker */
 	void *slot; /* the asker's */
@@ -24,6 +26,8 @@ struct query_call {
 	struct query_op *ops, *last; /* in the order asked */
 	int32_t n;
 	void *arg;
+	struct query_op *waiting;  /* the first pending op */
+	struct disk_waiter waiter; /* has the call's disk_wait_us */
 };
 
 void query_call_work(struct call *);

@@ -15,6 +15,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/replication/reconcile.h"
+#include "broker/shard/serve/cold_read.h"
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/space.h"
@@ -26,7 +27,7 @@ static void work(struct call *);
 static void go_back(struct read_call *);
 static void read_all(struct read_call *, bool only_woken);
 static void read_one(struct read_call *, struct read_op *, bool min_one, int64_t budget);
-static enum kerr know_transactions(struct partition *);
+static bool know_transactions(struct read_op *, struct partition *);
 static void tell_aborted(struct read_op *, const struct partition *);
 static bool lacks_producers(const struct read_op *, const struct partition *);
 static bool is_throttled(const struct read_call *, const struct read_op *, struct partition *,
@@ -106,25 +107,40 @@ void read_op_release(struct read_op *op)
 	producer_sync_release(op);
 }
 
+static void count_disk_wait(struct read_call *c, bool has_cold)
+{
+	int64_t now_us = has_cold || c->cold_since_us ? env_mono_us(c->call.to->env) : 0;
+
+	if (c->cold_since_us)
+		c->disk_wait_us += now_us - c->cold_since_us;
+	c->cold_since_us = has_cold ? now_us : 0;
+}
+
 /* Reads in the order of the request, within the limits of read_limit.c.  When a limit holds records
- * back, waiting for min_bytes would not bring them: the response is due. */
+ * back, waiting for min_bytes would not bring them: the response is due.  So it is with records
+ * that the page cache does not keep. */
 static void read_all(struct read_call *c, bool only_woken)
 {
 	struct read_budget budget = { .left = c->bytes_max };
 	int64_t bytes = 0;
-	bool is_urgent = false;
+	bool is_urgent = false, has_cold = false;
 
 	c->producers_room = PRODUCERS_MAX;
 	for (struct read_op *op = c->ops; op; op = op->next) {
 		if (!only_woken || op->woken) {
+			bool was_cold = op->is_cold;
+
 			read_op_release(op);
 			read_one(c, op, !budget.has_records, budget.is_full ? 0 : budget.left);
 			is_urgent |= op->woken == READ_NEWS && !c->ends_soon;
+			is_urgent |=
+				op->data.cold || (c->waits_for_disk && was_cold && !op->is_cold);
 		}
 		op->woken = READ_ASLEEP;
 		is_urgent |= op->error != KERR_NONE || op->diverging.epoch != EPOCH_NONE ||
 			     op->producers || op->preferred_replica >= 0;
-		if (!op->has_more)
+		has_cold |= op->is_cold;
+		if (!op->has_more || op->is_cold)
 			continue;
 		int64_t n = read_budget_take(&budget, op);
 		bool is_oversized = n > 0 && n > op->max_bytes;
@@ -133,6 +149,7 @@ static void read_all(struct read_call *c, bool only_woken)
 		is_urgent |= budget.is_full || is_oversized || (n == 0 && budget.has_records);
 		bytes += n;
 	}
+	count_disk_wait(c, has_cold);
 	c->bytes = bytes;
 	c->found = is_urgent ? READ_URGENT : bytes >= c->threshold ? READ_ENOUGH : READ_LITTLE;
 }
@@ -180,6 +197,12 @@ static bool redirect_consumer(const struct read_call *c, struct read_op *op,
 	return op->preferred_replica >= 0;
 }
 
+static void wait_for_disk(struct read_op *op, const struct partition *p)
+{
+	op->error = cold_read_check_wait(p);
+	op->is_cold = op->has_more = op->error == KERR_NONE;
+}
+
 static void read_one(struct read_call *c, struct read_op *op, bool min_one, int64_t budget)
 {
 	struct partition *p = partition_find(c->call.to, op->topic_id, op->partition);
@@ -188,7 +211,7 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	op->high_watermark = op->last_stable = op->log_start = -1;
 	op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
 	op->leader = op->leader_epoch_now = op->preferred_replica = -1;
-	op->has_more = op->has_rest = false;
+	op->has_more = op->has_rest = op->is_cold = false;
 	op->counts = p ? p->counts : NULL;
 	op->overcounted = p ? &p->overcounted[c->replica >= 0] : NULL;
 	op->load = p && c->replica < 0 && partition_is_leader(p) ? &p->load : NULL;
@@ -209,7 +232,7 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 		count_fetch(c, op, p);
 	if (c->replica >= 0 && lacks_producers(op, p))
 		producer_sync_give(p, op, &c->producers_room);
-	if (c->committed_only && (op->error = know_transactions(p)) != KERR_NONE)
+	if (c->committed_only && !know_transactions(op, p))
 		return;
 	int64_t bound = read_bound(c, p);
 	tell_offsets(op, p);
@@ -228,8 +251,11 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	op->has_rest = op->data.n == 0 || op->data.next_offset < bound;
 	op->has_holes = c->replica >= 0 && plog_has_holes(p->log);
 	op->tombstones_removed_to = i64_min(p->reconcile.tombstones_removed_to, r->high_watermark);
-	if (e == ERR_PENDING)
+	if (e == ERR_PENDING) {
+		wait_for_disk(op, p);
 		return;
+	}
+	cold_read_note_disk(p, &op->data);
 	if (e == ERR_NOT_FOUND)
 		op->error = KERR_OFFSET_OUT_OF_RANGE;
 	else if (e)
@@ -256,13 +282,20 @@ static void charge_throttles(const struct read_call *c, const struct read_op *op
 }
 
 /* After a truncation they may have to be read back first. */
-static enum kerr know_transactions(struct partition *p)
+static bool know_transactions(struct read_op *op, struct partition *p)
 {
 	enum err e = partition_know_producers(p);
 
-	if (e && !partition_note_full(p, e))
-		partition_fail(p, e);
-	return e ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
+	if (e == ERR_PENDING) {
+		tell_offsets(op, p);
+		op->last_stable = -1; /* unknown */
+		wait_for_disk(op, p);
+	} else if (e) {
+		op->error = KERR_KAFKA_STORAGE_ERROR;
+		if (!partition_note_full(p, e))
+			partition_fail(p, e);
+	}
+	return !e;
 }
 
 static void tell_aborted(struct read_op *op, const struct partition *p)

@@ -46,6 +46,7 @@ struct read_op {
 	bool has_holes; /* for a follower: offsets may be missing between batches */
 	bool has_more;  /* there are records behind `offset`, whether or not it was given any */
 	bool has_rest;  /* there are records behind `data` */
+	bool is_cold;   /* its records are being loaded, or its log is lent (cold_read.h) */
 	int64_t granted; /* bytes of `data` that the response has room for */
 	struct metric *counts; /* the topic's; NULL: it is not here */
 	int64_t *overcounted;  /* the partition's, likewise */
@@ -85,6 +86,9 @@ struct read_call {
 	bool is_counted; /* it has returned before */
 	int64_t bytes_max, threshold, bytes;
 	int64_t bytes_home; /* `bytes` at its last return; the requesting shard's field */
+	int64_t disk_wait_us;  /* for how long any of its ops was cold */
+	int64_t cold_since_us; /* of the last reading; 0: no op was cold */
+	bool waits_for_disk;   /* it returns when a cold op has been read, even without records */
 	int32_t producers_room; /* how many one answer may still tell of */
 	enum read_found found;
 	enum read_stage stage;
@@ -117,6 +121,7 @@ void read_call_shorten(struct read_call *, void (*done)(struct call *));
 
 /* On the owner: something moved; wakes the watches it concerns. */
 void read_wake(struct partition *, enum read_wake why);
+void read_wake_cold(struct partition *); /* the watches of cold ops */
 void read_ready(struct shard *); /* end of turn: woken calls are read again */
 
 /* Of read.c: a call waits, and does no more. */

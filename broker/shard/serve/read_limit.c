@@ -9,6 +9,7 @@
  * much shortens its reads in a second call. */
 #include "broker/log/holes.h"
 #include "broker/shard/partition/partition.h"
+#include "broker/shard/serve/cold_read.h"
 #include "broker/shard/serve/read.h"
 #include "broker/shard/base/shard.h"
 #include "common/base/mark.h"
@@ -43,6 +44,7 @@ static struct plog_read read_granted(const struct read_call *c, const struct rea
 	    (c->replica >= 0 ? plog_read : plog_read_records)(p->log, from, op->data.next_offset,
 							      op->granted, false, &data))
 		return (struct plog_read){ 0 };
+	cold_read_note_disk(p, &data);
 	return data;
 }
 

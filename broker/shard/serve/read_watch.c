@@ -82,6 +82,17 @@ static void stir(const struct partition *p)
 		make_ready(c);
 }
 
+void read_wake_cold(struct partition *p)
+{
+	LIST_FOR (op, &p->watches, struct read_op, watch) {
+		if (!op->is_cold)
+			continue;
+		if (op->woken == READ_ASLEEP)
+			op->woken = READ_MOVED;
+		make_ready(op->call);
+	}
+}
+
 /* Only watches that the news concerns: a consumer does not wake for a log end it may not read. */
 void read_wake(struct partition *p, enum read_wake why)
 {

@@ -5,6 +5,7 @@
 #include "broker/log/log.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/serve/cold_read.h"
 #include "common/base/log.h"
 #include "common/wire/codec.h"
 
@@ -27,6 +28,7 @@ struct replay {
 	int64_t taken;          /* bytes of the slice */
 	uint64_t inflated_read; /* of `inflated` */
 	struct timer more;
+	struct disk_waiter waiter;
 	enum err err;
 	bool is_cancelled;
 };
@@ -45,7 +47,7 @@ struct replay *replay_start(struct partition *p, int64_t from, int64_t to,
 {
 	struct replay *r = mem_alloc(sizeof(*r));
 
-	*r = (struct replay){ .job = { .work = work, .done = done },
+	*r = (struct replay){ .job = { .priority = JOB_READ, .work = work, .done = done },
 			      .p = p,
 			      .ops = ops,
 			      .arg = arg,
@@ -65,6 +67,14 @@ void replay_cancel(struct replay *r)
 	r->is_cancelled = true;
 }
 
+/* With an empty slice, because the replay must not end inside an event of its partition. */
+static void resume_replay(struct disk_waiter *w)
+{
+	struct replay *r = CONTAINER_OF(w, struct replay, waiter);
+
+	partition_submit(r->p, &r->job);
+}
+
 static void go_on(struct replay *r)
 {
 	enum err e;
@@ -74,6 +84,11 @@ static void go_on(struct replay *r)
 		return;
 	}
 	e = plog_read(r->p->log, r->next, r->to, SLICE_BYTES, true, &r->span);
+	r->job.bytes = r->span.n;
+	if (e == ERR_PENDING && cold_read_is_served(r->p)) {
+		cold_read_wait(r->p, &r->waiter, resume_replay);
+		return;
+	}
 	if (e || r->span.n == 0) {
 		end(r, e);
 		return;

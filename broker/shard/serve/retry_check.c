@@ -1,20 +1,21 @@
 /* retry_check.c - see retry_check.h. */
 #include "broker/shard/serve/retry_check.h"
 
-#include "broker/log/batch_walk.h"
+#include "broker/log/lookup.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
 #include "common/meta/mirrors.h"
 #include "common/meta/producer_id_range.h"
 #include "common/meta/restoring.h"
 
-#define HEADERS_MAX 4096 /* the search runs on the event loop */
+#define HEADERS_MAX 4096 /* the search may run on the event loop */
 #define CHUNK_BYTES 16384
 
 enum likeness { NOT_FOUND, INCOMPARABLE, DIFFERENT, EQUAL };
 
 struct search {
-	const struct validate_result *batch;
+	const struct batch *batch;
+	const char *body;
 	enum likeness result;
 	int64_t base_timestamp_ms; /* of the stored batch */
 	int32_t n_headers;
@@ -22,17 +23,17 @@ struct search {
 
 static enum err compare_bodies(struct search *s, const struct log_walk *w)
 {
-	const uint8_t *body = s->batch->body;
+	const char *body = s->body;
 	not_zeroed uint8_t chunk[CHUNK_BYTES];
 
-	s->result = w->batch.size == s->batch->batch.size ? EQUAL : DIFFERENT;
+	s->result = w->batch.size == s->batch->size ? EQUAL : DIFFERENT;
 	for (int64_t at = w->at + BATCH_HEADER_BYTES; s->result == EQUAL && at < w->next;
 	     at += CHUNK_BYTES) {
-		size_t n = (size_t)i64_min(CHUNK_BYTES, w->next - at), got = 0;
-		enum err e = w->file->ops->read(w->file, chunk, n, at, &got);
+		size_t n = (size_t)i64_min(CHUNK_BYTES, w->next - at);
+		enum err e = log_walk_read(w, chunk, n, at);
 
-		if (e || got < n)
-			return e ? e : ERR_CORRUPT;
+		if (e)
+			return e;
 		if (memcmp(chunk, body, n) != 0)
 			s->result = DIFFERENT;
 		body += n;
@@ -43,7 +44,7 @@ static enum err compare_bodies(struct search *s, const struct log_walk *w)
 /* Does nothing unless the stored batch has the first sequence number of the new one. */
 static enum err compare_batch(struct search *s, const struct log_walk *w)
 {
-	const struct batch *stored = &w->batch, *b = &s->batch->batch;
+	const struct batch *stored = &w->batch, *b = s->batch;
 	uint32_t ahead = ((uint32_t)b->base_sequence - (uint32_t)stored->base_sequence) & INT32_MAX;
 
 	if (stored->producer_id != b->producer_id || stored->producer_epoch != b->producer_epoch ||
@@ -74,9 +75,9 @@ static enum err search_range(struct search *s, struct plog *log, int64_t from, i
 		struct plog_read span;
 		struct log_walk w;
 
-		if ((e = plog_read(log, from, to, INT32_MAX, true, &span)) || span.n == 0)
+		if ((e = plog_locate(log, from, to, INT32_MAX, &span)) || span.n == 0)
 			return e;
-		log_walk_init(&w, span.file, span.at, span.at + span.n, span.first_offset);
+		plog_walk_span(log, &span, &w);
 		for (; !e && is_searching(s) && log_walk_next(&w) == LOG_WALK_BATCH; s->n_headers++)
 			e = compare_batch(s, &w);
 		e = e ? e : w.err;
@@ -101,6 +102,35 @@ static enum err search_log(struct search *s, struct plog *log, int64_t end)
 	return e;
 }
 
+static enum err run_search(struct plog *log, struct log_lookup *q)
+{
+	struct search s = { .batch = &q->in.batch, .body = q->data.at };
+	enum err e = search_log(&s, log, q->key[0]);
+
+	q->out.numbers[0] = s.result;
+	q->out.numbers[1] = s.base_timestamp_ms;
+	q->out.numbers[2] = s.n_headers;
+	return e;
+}
+
+/* The CRC as it was sent identifies the batch: each validation may set another append time. */
+static enum err find_original(struct plog *log, const struct validate_result *r, uint32_t sent_crc,
+			      int64_t end, struct search *s)
+{
+	struct log_lookup q = {
+		.run = run_search,
+		.key = { end, r->batch.producer_id, sent_crc },
+		.in.batch = r->batch,
+		.data = { (const char *)r->body, (size_t)(r->batch.size - BATCH_HEADER_BYTES) },
+	};
+	enum err e = plog_look_up(log, &q);
+
+	*s = (struct search){ .result = (enum likeness)q.out.numbers[0],
+			      .base_timestamp_ms = q.out.numbers[1],
+			      .n_headers = (int32_t)q.out.numbers[2] };
+	return e;
+}
+
 /* A restore from the trash shows as a jump of the leader epoch. */
 static bool may_predate_restore(const struct partition *p, int64_t offset)
 {
@@ -114,7 +144,7 @@ enum err retry_check(struct partition *p, struct str sent, const struct validate
 		     int64_t end, bool *is_retry)
 {
 	const struct producer_entry *known = producers_find(&p->producers, r->batch.producer_id);
-	struct search s = { .batch = r };
+	struct search s;
 	bool is_restored = may_predate_restore(p, end - 1), has_other_time;
 	struct batch b;
 	enum err e;
@@ -123,9 +153,9 @@ enum err retry_check(struct partition *p, struct str sent, const struct validate
 		    producer_id_is_local(str_of(p->shard->broker->cluster_id), known->id);
 	if (*is_retry)
 		return ERR_OK;
-	if ((e = search_log(&s, p->log, end)) || s.result == DIFFERENT)
-		return e;
 	(void)batch_view(&b, (const uint8_t *)sent.at, (int64_t)sent.n);
+	if ((e = find_original(p->log, r, b.crc, end, &s)) || s.result == DIFFERENT)
+		return e;
 	has_other_time = s.result == EQUAL ? s.base_timestamp_ms != r->batch.base_timestamp_ms
 					   : b.max_timestamp_ms > known->last_timestamp_ms;
 	/* An original that the search has not reached is too old for any retry. */

@@ -9,6 +9,7 @@
 struct partition;
 
 /* The producer state says that the batch was written before `end`.  `sent` is the batch before its
- * validation.  An error is that of reading the log. */
+ * validation.  An error is that of reading the log; after ERR_PENDING the batch is being loaded,
+ * and the caller retries. */
 must_check enum err retry_check(struct partition *, struct str sent, const struct validate_result *,
 				int64_t end, bool *is_retry);

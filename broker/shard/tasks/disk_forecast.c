@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "broker/log/lookup.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/tasks/pass.h"
@@ -217,8 +218,8 @@ static void look_at(struct partition *p, void *disk_forecast)
 	else
 		growth_skip(&p->growth, plog_written(p->log), now_ms);
 	o->bytes[p->dir] += plog_bytes(p->log);
-	if (kept_ms(p) == LOG_GROWTH_EVER)
-		log_growth_keep(&f, plog_bytes(p->log), LOG_GROWTH_EVER);
+	if (kept_ms(p) == LOG_GROWTH_EVER || plog_load_times(p->log) != ERR_OK)
+		log_growth_keep(&f, plog_bytes(p->log), kept_ms(p));
 	else
 		for (int32_t i = 0; i < plog_segments(p->log); i++) {
 			int64_t ms = goes_in_ms(p, i, &bytes, &age_ms);

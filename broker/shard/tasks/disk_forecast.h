@@ -29,5 +29,5 @@ struct disk_forecast_log {
 	int64_t day_bytes;   /* what it takes away within a day */
 	int64_t older_bytes; /* in segments that are all older than was asked for */
 };
-/* On the partition's shard; its log is open. */
+/* On the partition's shard; after plog_load_times has succeeded. */
 void disk_forecast_of(struct partition *, int64_t older_than_ms, struct disk_forecast_log *);

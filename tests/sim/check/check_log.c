@@ -5,6 +5,7 @@
 #include "tests/sim/check/check.h"
 #include "tests/sim/world/disk.h"
 #include "tests/sim/workload/table.h"
+#include "tests/sim/world/observe_log.h"
 
 #define INDEX_ODDS 400 /* one look at an index in so many events */
 
@@ -96,8 +97,8 @@ struct piece spot_read(const struct spot *s, int64_t offset, int64_t max)
 {
 	static uint8_t bytes[SPOT_READ_BYTES];
 	struct plog_read part;
-	enum err e =
-		plog_read(cluster_get_log(s->p), offset, s->p->replica.log_end, max, true, &part);
+	enum err e = observe_span(cluster_get_log(s->p), offset, s->p->replica.log_end, max, true,
+				  &part);
 	bool is_whole;
 
 	if (e || part.n == 0)
@@ -406,7 +407,7 @@ static void check_offset_index(const struct spot *s, const struct seen_batch *b,
 {
 	struct plog_read part;
 	enum err e =
-		plog_read(cluster_get_log(s->p), offset, s->p->replica.log_end, 1, true, &part);
+		observe_span(cluster_get_log(s->p), offset, s->p->replica.log_end, 1, true, &part);
 
 	if (e || part.n == 0 || part.first_offset != b->base_offset)
 		spot_broken(s, 53, "offset %lld is in the batch at %lld; found is %lld (%s)",
@@ -421,7 +422,7 @@ static void check_time_index(const struct spot *s, int64_t timestamp_ms)
 	const struct replica *r = &s->p->replica;
 	const struct view *v = s->view;
 	struct plog_time found;
-	enum err e = plog_find_time(cluster_get_log(s->p), timestamp_ms, r->high_watermark, &found);
+	enum err e = observe_time(cluster_get_log(s->p), timestamp_ms, r->high_watermark, &found);
 	int32_t i = batch_at(v, r->log_start);
 
 	while (i >= 0 && i < v->n_batches && v->batches[i].max_timestamp_ms < timestamp_ms)

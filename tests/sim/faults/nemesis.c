@@ -20,6 +20,7 @@
 #include "tests/sim/workload/share_consumer.h"
 #include "tests/sim/workload/voters.h"
 #include "tests/sim/workload/txn_client.h"
+#include "tests/sim/world/observe_log.h"
 
 #define STOP_POLL_US 300000
 #define USUAL_TURN_US 20
@@ -507,8 +508,8 @@ static struct partition *any_unsynced(const struct strike *k, struct plog_read *
 
 			if (!p || plog_failed(p->log) || n++ > k->fault->n % 3 ||
 			    plog_write_buffer(p->log) || /* damage needs bytes in the file */
-			    plog_read(p->log, plog_recovery_point(p->log), plog_end(p->log),
-				      INT32_MAX, true, &part) ||
+			    observe_span(p->log, plog_recovery_point(p->log), plog_end(p->log),
+					 INT32_MAX, true, &part) ||
 			    part.n == 0)
 				continue;
 			if (found)

@@ -6,6 +6,7 @@
 #include "common/wire/marker.h"
 #include "tests/sim/mirror/sites.h"
 #include "tests/sim/world/disk.h"
+#include "tests/sim/world/observe_log.h"
 
 #define READ_BYTES (64 << 10)
 
@@ -20,7 +21,7 @@ static int64_t visit_batches(const struct site_log *l, const struct partition *p
 	while (from < to) {
 		struct plog_read part;
 		struct batch b;
-		enum err e = plog_read(cluster_get_log(p), from, to, READ_BYTES, true, &part);
+		enum err e = observe_span(cluster_get_log(p), from, to, READ_BYTES, true, &part);
 
 		if (e)
 			site_log_fail(l, "offset %lld cannot be read: %s", (long long)from,

@@ -63,6 +63,30 @@ TEST(a_write_of_200_pieces_is_read_back)
 	file_put(f);
 }
 
+/* A hole that was never read has no pages, on any file system. */
+TEST(the_test_for_cached_pages_sees_the_whole_range_and_loads_nothing)
+{
+	enum { MIDDLE = 4 << 20, LAST = 8 << 20 };
+	struct file *f = open_new("sparse");
+	struct file_iov one = { "x", 1 };
+	size_t got;
+	char byte;
+
+	EXPECT_OK(fs->writev(f, &one, 1, 0));
+	EXPECT_OK(fs->writev(f, &one, 1, LAST));
+	for (int round = 0; round < 2; round++) {
+		EXPECT(fs->is_warm(f, 0, 1) && fs->is_warm(f, LAST, 1));
+		EXPECT(!fs->is_warm(f, 0, LAST + 1));
+		EXPECT(!fs->is_warm(f, MIDDLE, 1));
+		fs->warm(f, 0, 1);
+	}
+	EXPECT_EQ(fs->read_cached(f, &byte, 1, MIDDLE, &got), ERR_PENDING);
+	EXPECT(!fs->is_warm(f, MIDDLE, 1));
+	EXPECT_OK(fs->read_cached(f, &byte, 1, LAST, &got));
+	EXPECT(got == 1 && byte == 'x');
+	file_put(f);
+}
+
 TEST(separate_buffers_beyond_one_system_call_keep_their_order)
 {
 	struct file *f = open_new("a");

@@ -107,6 +107,65 @@ TEST(frames_of_memory_and_file_spans_arrive_exactly)
 	file_put(source);
 }
 
+static _Atomic int n_loads;
+
+static bool deny_cached(struct file *f, int64_t at, int64_t n)
+{
+	(void)f, (void)at, (void)n;
+	return false;
+}
+
+static void count_load(struct file *f, int64_t at, int64_t n)
+{
+	EXPECT(f == source && at + n <= FILE_BYTES);
+	n_loads++;
+}
+
+/* The responses are more than the sockets hold. */
+static void read_late(struct net_rig *r)
+{
+	enum { N_FRAMES = 12, SHORT_SPAN = 1000 };
+	uint8_t request[16] = { [3] = 1, [11] = 1 };
+	int fd = rig_connect(r);
+
+	store_be32(request + 4, SHORT_SPAN);
+	store_be32(request + 12, FILE_BYTES - SHORT_SPAN);
+	for (int i = 0; i < N_FRAMES; i++)
+		rig_send_frame(fd, request, sizeof(request));
+	for (int i = 0; i < N_FRAMES; i++) {
+		size_t got = 0;
+
+		if (n_loads == 0)
+			usleep(550000);
+		EXPECT(rig_read_frame(fd, reply, sizeof(reply), &got));
+		EXPECT(got == FILE_BYTES && memcmp(reply, source_bytes, got) == 0);
+	}
+	close(fd);
+}
+
+TEST(spans_that_were_evicted_behind_a_slow_reader_are_loaded_by_jobs)
+{
+	static struct files_ops evicting;
+	struct net_rig r;
+	char path[512];
+
+	snprintf(path, sizeof(path), "%s/evicted", test_tmpdir());
+	rig_fill(source_bytes, FILE_BYTES, 9);
+	EXPECT_OK(files_posix.open(NULL, path, FILE_READ | FILE_WRITE | FILE_CREATE, &source));
+	EXPECT_OK(files_posix.writev(source, &(struct file_iov){ source_bytes, FILE_BYTES }, 1, 0));
+	evicting = files_posix;
+	evicting.is_warm = deny_cached;
+	evicting.warm = count_load;
+	source->ops = &evicting;
+	rig_new(&r, 1);
+	rig_listen(&r, cut_accept);
+	rig_run(&r, read_late);
+	rig_free(&r);
+	EXPECT(n_loads > 0);
+	EXPECT_EQ(source->refs, 1);
+	file_put(source);
+}
+
 enum { WRITTEN_BYTES = 200000, VIEW_BYTES = WRITTEN_BYTES + FILE_BUFFERED_MAX };
 
 static void request_spans_to_the_end(struct net_rig *r)

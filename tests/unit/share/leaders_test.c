@@ -1,4 +1,5 @@
 /* Loading, delivering and storing on a share partition's leader. */
+#include "broker/shard/serve/cold_read.h"
 #include "tests/unit/share/leaders_rig.h"
 
 /* ---- loading --------------------------------------------------------------------------------- */
@@ -381,6 +382,25 @@ static void check_warming(struct file *file, int64_t at, int64_t n)
 	EXPECT_EQ(n, plog_bytes(r.p.log));
 }
 
+static int64_t get_rig_time(struct env *env)
+{
+	(void)env;
+	return r.fake.now_us;
+}
+
+static void attach_loader(void)
+{
+	static const struct env_ops clock = { .mono_us = get_rig_time };
+
+	r.fs.env.ops = &clock;
+	list_init(&r.p.watches);
+	list_init(&r.p.cold_loads);
+	list_init(&r.p.disk_waiters);
+	plog_files_init(&r.shard.files, FILES_MIN, NULL);
+	cold_read_init(&r.shard);
+	plog_share_files(r.p.log, &r.shard.files, &r.p);
+}
+
 TEST(cold_data_is_read_by_a_job_before_it_is_acquired)
 {
 	static struct files_ops cold;
@@ -397,6 +417,7 @@ TEST(cold_data_is_read_by_a_job_before_it_is_acquired)
 	EXPECT_OK(plog_read(r.p.log, 0, 2, 0, true, &span));
 	span.file->ops = &cold;
 	file_put(span.file);
+	attach_loader();
 	q = send_fetch("ann", 10);
 	EXPECT_Z(complete(q), "waits");
 	if (r.job) {
@@ -404,6 +425,7 @@ TEST(cold_data_is_read_by_a_job_before_it_is_acquired)
 		r.job->done(r.job);
 	}
 	EXPECT_Z(complete(q), "0-1:1");
+	cold_read_free(&r.shard);
 	end();
 }
 

@@ -20,7 +20,7 @@ static const struct scene *const tables[] = {
 	producer_scenes,   compaction_scenes,  group_scenes,    transaction_scenes, power_scenes,
 	restore_scenes,    offset_scenes,      clock_scenes,    full_disk_scenes,   history_scenes,
 	trash_scenes,      isolation_scenes,   mirror_scenes,   share_scenes,       load_scenes,
-	journal_scenes,    missing_dir_scenes, slow_scenes,
+	journal_scenes,    missing_dir_scenes, slow_scenes,     cold_read_scenes,
 };
 
 static bool play_in(uint64_t seed, int step, const struct scene *, bool is_loud);

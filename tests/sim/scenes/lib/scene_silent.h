@@ -3,6 +3,7 @@
 #include "tests/sim/scenes/lib/scene.h"
 
 extern const struct scene silent_scenes[], slow_scenes[];
+extern const struct scene cold_read_scenes[];
 
 /* What is sent on the connections that they have vanishes, and nobody is told; new ones work. */
 void lose_ways(struct stage *, int a, int b);

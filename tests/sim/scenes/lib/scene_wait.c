@@ -5,6 +5,7 @@
 #include "common/wire/batch.h"
 #include "tests/sim/world/disk.h"
 #include "tests/sim/scenes/lib/stage.h"
+#include "tests/sim/world/observe_log.h"
 
 #define TEXT_BYTES 512
 #define LOG_BYTES (64 << 10)
@@ -269,7 +270,7 @@ static void read_log(const struct partition *p, struct text *out)
 
 	for (int64_t at = plog_start(p->log); at < plog_end(p->log);) {
 		struct plog_read part;
-		enum err e = plog_read(p->log, at, plog_end(p->log), sizeof(bytes), true, &part);
+		enum err e = observe_span(p->log, at, plog_end(p->log), sizeof(bytes), true, &part);
 		struct batch b;
 
 		ASSERT(!e && part.n > 0);

@@ -1,0 +1,142 @@
+/* cold_reads.c - what happens to a fetch, with max.wait 0, while its records are being loaded. */
+#include "broker/shard/partition/partition.h"
+#include "kafka/fetch.h"
+#include "tests/sim/scenes/lib/scene_silent.h"
+#include "tests/sim/scenes/lib/stage.h"
+
+#define FETCH_VERSION 13
+
+static struct {
+	int n_partitions;
+	bool is_done;
+	int32_t bytes[2];
+	int16_t code; /* of partition 0 */
+} fetched;
+
+static void note_response(void *stage, enum err e, const void *reply)
+{
+	const struct fetch_response *r = reply;
+
+	(void)stage;
+	fetched.is_done = true;
+	fetched.code = e ? KERR_NETWORK_EXCEPTION : r->responses[0].partitions[0].error_code;
+	for (int i = 0; i < fetched.n_partitions && !e; i++)
+		fetched.bytes[i] = r->responses[0].partitions[i].records.n;
+}
+
+static void send_fetch(void *stage, void *unused)
+{
+	struct stage *s = stage;
+	struct fetch_request q;
+	struct fetch_request_topic topic;
+	struct fetch_request_partition parts[2];
+
+	(void)unused;
+	schema_init(&fetch_request_schema, &q);
+	schema_init(&fetch_request_topic_schema, &topic);
+	for (int i = 0; i < 2; i++) {
+		schema_init(&fetch_request_partition_schema, &parts[i]);
+		parts[i].partition = i;
+		parts[i].partition_max_bytes = 4096;
+	}
+	topic.topic_id = s->topic->id;
+	topic.partitions = parts;
+	topic.n_partitions = fetched.n_partitions;
+	q.topics = &topic;
+	q.n_topics = 1;
+	client_ask(&s->reader, X, API_FETCH, FETCH_VERSION, &q, note_response, s);
+}
+
+static bool has_response(const struct stage *s, const char *unused)
+{
+	(void)s, (void)unused;
+	return fetched.is_done;
+}
+
+static bool is_loading(const struct stage *s, const char *unused)
+{
+	(void)unused;
+	return fetched.is_done ||
+	       !list_empty(&cluster_replica(s->cluster, X, s->topic, 0)->cold_loads);
+}
+
+/* Partition 0 is cold, and partition 1 is not. */
+static void begin_cold_fetch(struct stage *s, int n_partitions)
+{
+	s->cluster->world->cache_us = (int64_t)2 * SECOND;
+	open_stage(s, &(struct staging){ .partitions = 2 });
+	acked(s, "M1", ALL);
+	pass_ms(s, 3000);
+	(void)acked_in(s, "N1", 1);
+	memset(&fetched, 0, sizeof(fetched));
+	fetched.n_partitions = n_partitions;
+	stage_machine(s, X)->job_us_more = SECOND / 2;
+	actor_do(&s->reader.machine->actor[0], send_fetch, s, NULL);
+	stage_wait(s, is_loading, "", "a load to begin");
+	stage_machine(s, X)->job_us_more = 0;
+}
+
+static void wait_response(struct stage *s)
+{
+	stage_wait(s, has_response, "", "the response to the fetch");
+}
+
+static void a_fetch_of_only_cold_records_waits_for_them(struct stage *s)
+{
+	begin_cold_fetch(s, 1);
+	wait_response(s);
+	expect(s, fetched.code == KERR_NONE && fetched.bytes[0] > 0, "the cold record");
+}
+
+static void a_cold_partition_holds_back_no_other(struct stage *s)
+{
+	begin_cold_fetch(s, 2);
+	wait_response(s);
+	expect(s, fetched.code == KERR_NONE && fetched.bytes[0] <= 0 && fetched.bytes[1] > 0,
+	       "only the cached record");
+}
+
+static void a_topic_is_deleted_during_a_cold_read(struct stage *s)
+{
+	begin_cold_fetch(s, 1);
+	replace_topic(s);
+	wait_response(s);
+	expect(s, fetched.code == KERR_NOT_LEADER_OR_FOLLOWER || fetched.bytes[0] > 0,
+	       "the record or a retriable error");
+	pass_ms(s, 1000);
+	acked(s, "M2", ALL);
+}
+
+static void restart_and_read(struct stage *s)
+{
+	start_node(s, X);
+	wait_whole(s);
+	read_on(s, X);
+	wait_read(s, "M1");
+}
+
+static void a_leader_stops_during_a_cold_read(struct stage *s)
+{
+	begin_cold_fetch(s, 1);
+	stop_node(s, X);
+	wait_response(s);
+	restart_and_read(s);
+}
+
+static void a_leader_loses_power_during_a_cold_read(struct stage *s)
+{
+	begin_cold_fetch(s, 1);
+	power_off_node(s, X);
+	wait_response(s);
+	restart_and_read(s);
+}
+
+const struct scene cold_read_scenes[] = {
+	{ "a_fetch_of_only_cold_records_waits_for_them",
+	  a_fetch_of_only_cold_records_waits_for_them },
+	{ "a_cold_partition_holds_back_no_other", a_cold_partition_holds_back_no_other },
+	{ "a_topic_is_deleted_during_a_cold_read", a_topic_is_deleted_during_a_cold_read },
+	{ "a_leader_stops_during_a_cold_read", a_leader_stops_during_a_cold_read },
+	{ "a_leader_loses_power_during_a_cold_read", a_leader_loses_power_during_a_cold_read },
+	{ NULL, NULL },
+};
