@@ -371,7 +371,7 @@ void segment_walk_from(const struct segment_home *home, const struct segment *s,
 	hop->no_wait = home->no_wait;
 }
 
-/* The size of the active segment's index is known, so a search that ends in its tail needs no file. */
+/* The active index's size is known, so a search that ends in its tail needs no file. */
 enum err segment_search_index(const struct segment_home *home, struct segment *s,
 			      enum index_kind kind, enum index_field by, int64_t key,
 			      struct index_entry *out, int32_t *at)

@@ -140,23 +140,55 @@ def draw_limit(rng):
     return rng.choice([0, rng.randrange(400), rng.randrange(4000), rng.randrange(20000), 1 << 20])
 
 
-def random_fetches(line, rng, ends):
+def read_sizes(line, ends):
+    """{(topic, partition, offset): bytes of its batch}."""
+    sizes = {}
+    for where, end in ends.items():
+        for at in range(end):
+            if (*where, at) not in sizes:
+                sizes.update({(*where, offset): n for offset, n in fetch(line, [(*where, at, 1 << 20)])[0]["records"]})
+    return sizes
+
+
+def omits_partition(got, wanted, max_bytes, sizes):
+    """Is a partition empty although the limits have room for its first batch?"""
+    used = 0
+    for p, (*where, offset, most) in zip(got, wanted):
+        first, left = sizes.get((*where, offset)), max_bytes - used
+        if first and not p["records"] and (used == 0 or first <= min(most, left)):
+            return True
+        used += sum(n for _, n in p["records"])
+        if used and left < most and (*where, offset + len(p["records"])) in sizes:
+            break
+    return False
+
+
+def fetch_loaded(line, wanted, max_bytes, sizes, **fields):
+    """A response does not wait for a partition whose files have to be opened; a later one has it."""
+    def try_fetch():
+        got = fetch(line, wanted, max_bytes=max_bytes, **fields)
+        check_limits(got, wanted, max_bytes)
+        return not omits_partition(got, wanted, max_bytes, sizes) and got
+    return wait_for(try_fetch, 30, f"all partitions of {wanted} that fit {max_bytes} bytes")
+
+
+def random_fetches(line, rng, ends, sizes):
     for _ in range(400):
         wanted = [(*where, rng.randint(0, ends[where] + (rng.random() < 0.05)), draw_limit(rng))
                   for where in rng.sample(ALL, rng.randint(1, len(ALL)))]
         max_bytes = draw_limit(rng)
-        got = fetch(line, wanted, max_bytes=max_bytes, isolation_level=rng.randrange(2))
-        check_limits(got, wanted, max_bytes)
+        got = fetch_loaded(line, wanted, max_bytes, sizes, isolation_level=rng.randrange(2))
         expect_eq(any(p["records"] for p in got), any(offset < ends[t, p] for t, p, offset, _ in wanted), "progress")
         yield (wanted, max_bytes), got
 
 
-def session_fetches(line, rng, ends, mine):
+def session_fetches(line, rng, ends, sizes, mine):
     """Reads these partitions to their ends in one session, in which each gets its turn."""
     offsets, limits, waited = dict.fromkeys(mine, 0), {where: draw_limit(rng) for where in mine}, dict.fromkeys(mine, 0)
     changed, session = mine, 0
     for epoch in range(sum(ends.values())):
         max_bytes = rng.randrange(3000)
+        fetch_loaded(line, [(*w, offsets[w], sizes.get((*w, offsets[w]), 0)) for w in mine], 1 << 20, sizes)
         response = line.ask("Fetch", 12, **fetch_fields([(*w, offsets[w], limits[w]) for w in changed], session_id=session,
                                                         session_epoch=epoch, max_bytes=max_bytes, isolation_level=1))
         got, session = partitions_of(response), response["session_id"]
@@ -194,9 +226,10 @@ def transcript(shards, start_ms):
     rng = random.Random(SEED)
     with broker_of(shards, internal_segment_bytes=8192) as (_, line):
         ends = write_history(line, rng, start_ms)
-        fetches = [*random_fetches(line, rng, ends), *session_fetches(line, rng, ends, ALL)]
+        sizes = read_sizes(line, ends)
+        fetches = [*random_fetches(line, rng, ends, sizes), *session_fetches(line, rng, ends, sizes, ALL)]
         for where in ALL[:3]:    # a connection that reads one partition moves to that partition's shard
-            fetches += session_fetches(line, rng, ends, [where])
+            fetches += session_fetches(line, rng, ends, sizes, [where])
         aborts = [a for _, got in fetches for p in got for a in p["aborted_transactions"] or []]
         expect(aborts, "no response had an aborted transaction")
         for a in aborts:

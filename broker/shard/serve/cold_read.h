@@ -32,7 +32,8 @@ bool cold_read_is_old(const struct plog_read *, int64_t now_us); /* it may have 
 /* On any shard, before a span is sent.  True: it was evicted while its request waited, and `done`
  * runs when it is loaded again, or with is_loaded false when its disk is stalled. */
 bool cold_read_reload(struct shard *, const struct plog_read *,
-		      void (*done)(void *request, void *op, bool is_loaded), void *request, void *op);
+		      void (*done)(void *request, void *op, bool is_loaded), void *request,
+		      void *op);
 
 /* partition_listeners.c */
 void cold_read_note_changing(struct partition *);

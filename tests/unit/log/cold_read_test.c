@@ -3,7 +3,6 @@
 
 #include "broker/log/loan.h"
 #include "broker/log/lookup.h"
-#include "broker/log/state.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
@@ -11,6 +10,8 @@
 #include "tests/lib/test.h"
 #include "tests/unit/log/logkit.h"
 #include "tests/unit/shard/fake_env.h"
+
+#include "broker/log/state.h" /* last: its macro TIME_UNKNOWN is an enumerator of the shard */
 
 enum { N_BATCHES = 200, FIRST_MS = 5000, READ_BYTES = 1000 };
 
