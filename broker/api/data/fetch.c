@@ -27,7 +27,7 @@ struct fetch_work {
 	int32_t n_calls;
 	int32_t n_reloads;
 	bool is_finishing, is_late, is_granted;
-	bool may_wait_for_disk;
+	bool may_wait_for_disk, is_disk_overdue;
 	int64_t min_bytes, max_bytes;
 	struct timer deadline;
 };
@@ -307,7 +307,11 @@ static void hurry_fetch(struct req *q)
 
 static void on_deadline(void *arg)
 {
-	finish(arg);
+	struct req *q = arg;
+	struct fetch_work *w = q->work;
+
+	w->is_disk_overdue = w->calls[0].waits_for_disk && w->plan.replica < 0;
+	finish(q);
 }
 
 /* Runs when the reply has left, or the client has: drops the files and the pin of the session. */
@@ -479,6 +483,9 @@ static void fill(struct req *q)
 	next = schema_new(&fetch_response_partition_schema, &q->arena, w->plan.n);
 	for (int32_t i = 0; i < w->plan.n; i++) {
 		const struct fetch_slot *s = &w->plan.slots[i];
+		/* A reader could take an empty response for a gap in the log. */
+		if (w->is_disk_overdue && s->op && s->op->is_cold)
+			s->op->error = KERR_KAFKA_STORAGE_ERROR;
 		if (s->op && s->op->has_more && s->op->data.n == 0)
 			fetch_plan_owes(&w->plan);
 		if (!is_due(&w->plan, s))
