@@ -32,6 +32,7 @@ struct plog *plog_lend(struct plog *l)
 			    .failed = l->failed,
 			    .fresh_bytes = l->fresh_bytes,
 			    .generation = l->generation,
+			    .is_lowered = l->is_lowered,
 			    .has_holes = l->has_holes,
 			    .is_unnamed = l->is_unnamed,
 			    .exchange_base = l->exchange_base,
