@@ -146,17 +146,6 @@ must_check enum err plog_truncate(struct plog *, int64_t offset);
 must_check enum err plog_restart(struct plog *, int64_t offset);
 /* DeleteRecords, the leader's log start.  ERR_NOT_FOUND: past the end. */
 must_check enum err plog_advance_start(struct plog *, int64_t offset);
-/* Retention by size, time and log start, never past `bound` (the high watermark): segments are
- * renamed to .deleted at once and unlinked after the delay by plog_purge.  Also closes files of
- * old segments that nobody read since the last call. */
-must_check enum err plog_retain(struct plog *, int64_t bound, int64_t now_ms, int32_t *n_segments);
-/* Where the log would start after plog_retain with these limits; changes nothing. */
-must_check enum err plog_retained_from(struct plog *, int64_t retention_ms, int64_t retention_bytes,
-				       int64_t bound, int64_t now_ms, int64_t *start);
-/* It would leave nothing: the caller's last chance to write down what only the records say. */
-bool plog_expires(struct plog *, int64_t bound, int64_t now_ms);
-/* From a job: while it runs, plog_retain deletes nothing and all else goes on. */
-void plog_purge(struct plog *, int64_t now_ms);
 
 /* Flush in two halves, so that the device works off the shard's thread:
  *   plog_flush_begin (shard) pins the dirty files; plog_flush_work (job, blocks) syncs them;
@@ -183,7 +172,6 @@ void *plog_owner(const struct files_user *);
 void plog_rest(struct plog *);
 bool plog_flushes(const struct plog *); /* a flush is under way */
 must_check enum err plog_flush_now(struct plog *); /* all of one, here; blocks */
-bool plog_has_doomed(struct plog *); /* is there, or may there be, anything to purge? */
 
 /* ---- the age of records, for consumer lag and retention forecasts ---------------------------- */
 

@@ -1,13 +1,22 @@
-/* retention.c - deletes old segments: those below the start offset, or past the size or time limit.
- *
- *   plog_retain   shard   counts, renames to .deleted, takes them out of the log
- *   plog_purge    job     unlinks them file.delete.delay.ms later
- *
- * Fetches under way hold references of the files, so even an unlink hurts nobody. doomed_taken
- * keeps the two from meeting; whoever comes second does nothing and is called again. */
-#include "broker/log/state.h"
+/* retention.c - see retention.h.  Fetches hold references of their files, so an unlink does not
+ * disturb them. */
+#include "broker/log/retention.h"
 
+#include "broker/log/state.h"
 #include "common/base/mark.h"
+
+struct plog_purge {
+	struct env *env;
+	int32_t n, n_done;
+	char dir[SEGMENT_PATH_MAX];
+	int64_t bases[];
+};
+
+static bool ages_with_next(const struct plog *l, int32_t i)
+{
+	return l->v[i].max_time_ms < 0 && l->has_holes && l->v[i].bytes % BATCH_HEADER_BYTES == 0 &&
+	       i + 1 < l->n;
+}
 
 /* Kafka asks the file's mtime when no record carries a timestamp; here such a segment ages from
  * the first look at it, which can only keep it longer.  One of which compaction has left bare
@@ -17,15 +26,22 @@ static enum err newest_of(struct plog *l, int32_t i, int64_t now_ms, int64_t *ou
 	struct segment *s = &l->v[i];
 	enum err e = segment_max_time(&l->home, s);
 
-	while (!e && s->max_time_ms < 0 && l->has_holes && s->bytes % BATCH_HEADER_BYTES == 0 &&
-	       ++i < l->n)
-		e = segment_max_time(&l->home, s = &l->v[i]);
+	while (!e && ages_with_next(l, i))
+		e = segment_max_time(&l->home, s = &l->v[++i]);
 	if (e != ERR_OK)
 		return e;
 	if (s->max_time_ms < 0 && s->timeless_since_ms == 0)
 		s->timeless_since_ms = now_ms;
 	*out_ms = s->max_time_ms >= 0 ? s->max_time_ms : s->timeless_since_ms;
 	return ERR_OK;
+}
+
+/* Does newest_of need no index for this segment? */
+static bool is_age_known(const struct plog *l, int32_t i)
+{
+	while (l->v[i].max_time_ms != TIME_UNKNOWN && ages_with_next(l, i))
+		i++;
+	return l->v[i].max_time_ms != TIME_UNKNOWN;
 }
 
 static enum err is_expired(struct plog *l, int32_t i, int64_t now_ms, bool *expired)
@@ -40,7 +56,8 @@ static enum err is_expired(struct plog *l, int32_t i, int64_t now_ms, bool *expi
 
 /* How many of the first n_max segments go: always a prefix of the log.  Unlike Kafka's, the active
  * one goes too when all its records were deleted: who trims a topic wants the room. */
-static enum err count_expired(struct plog *l, int64_t now_ms, int32_t n_max, int32_t *n)
+static enum err count_expired(struct plog *l, int64_t now_ms, int32_t n_max, bool may_read,
+			      int32_t *n)
 {
 	int64_t excess =
 		l->config.retention_bytes < 0 ? 0 : plog_bytes(l) - l->config.retention_bytes;
@@ -53,6 +70,8 @@ static enum err count_expired(struct plog *l, int64_t now_ms, int32_t n_max, int
 			expired = true;
 		else if (excess > 0 && excess >= l->v[*n].bytes)
 			expired = true;
+		else if (!may_read && !is_age_known(l, *n))
+			expired = l->config.retention_ms >= 0;
 		else
 			e = is_expired(l, *n, now_ms, &expired);
 		if (e != ERR_OK || !expired)
@@ -72,42 +91,40 @@ static int32_t n_below(const struct plog *l, int64_t bound)
 	return n == l->n && l->v[n - 1].bytes == 0 ? n - 1 : n;
 }
 
-/* Renames in offset order, each durable before the next, so that a crash or a power loss half way
- * leaves a log that starts later, not one with a hole: what lies behind a hole is not trusted. */
-static enum err delete_first(struct plog *l, int32_t n, int64_t now_ms)
+/* Each rename is durable before the next, so that a power loss leaves a log that starts later, not
+ * one with a hole: the segments behind a hole are not trusted. */
+static enum err delete_first(struct plog *l, bool is_last, int64_t now_ms)
 {
-	enum err e = ERR_OK;
-	int32_t done = 0;
+	enum err e;
 
-	ASSERT(n < l->n);
-	while (done < n) {
-		if (l->names_changed &&
-		    (e = l->home.env->files->sync_dir(l->home.env, l->dir)) != ERR_OK)
-			break;
-		l->names_changed = true;
-		if (l->n_doomed == l->cap_doomed) {
-			l->cap_doomed = l->cap_doomed ? 2 * l->cap_doomed : 8;
-			l->doomed = mem_grow(l->doomed, (size_t)l->cap_doomed * sizeof(*l->doomed));
-		}
-		l->doomed[l->n_doomed++] =
-			(struct doomed_segment){ l->v[done].base,
-						 now_ms + l->config.file_delete_delay_ms };
-		if ((e = segment_rename_deleted(&l->home, &l->v[done])) == ERR_NOSPACE)
-			l->n_doomed--; /* it stays in the log: the next one would leave a hole */
-		else
-			done++;
-		if (e != ERR_OK)
-			break;
+	ASSERT(l->n > 1);
+	if (l->names_changed && (e = l->home.env->files->sync_dir(l->home.env, l->dir)))
+		return e;
+	e = segment_rename_deleted(&l->home, &l->v[0]);
+	/* The first flush also syncs the directory's own name, and must stay due. */
+	l->names_changed = e || is_last || (l->names_changed && l->is_unnamed);
+	l->has_unsynced_delete = !l->names_changed;
+	if (e == ERR_NOSPACE)
+		return e; /* it stays in the log */
+	if (l->n_doomed == l->cap_doomed) {
+		l->cap_doomed = l->cap_doomed ? 2 * l->cap_doomed : 8;
+		l->doomed = mem_grow(l->doomed, (size_t)l->cap_doomed * sizeof(*l->doomed));
 	}
-	l->n -= done;
-	memmove(l->v, l->v + done, (size_t)l->n * sizeof(*l->v));
+	l->doomed[l->n_doomed++] =
+		(struct doomed_segment){ l->v[0].base, now_ms + l->config.file_delete_delay_ms };
+	l->n--;
+	memmove(l->v, l->v + 1, (size_t)l->n * sizeof(*l->v));
 	l->start = i64_max(l->start, l->v[0].base);
 	l->recovery_point = i64_max(l->recovery_point, l->v[0].base);
 	return e;
 }
 
-/* The files of old segments that nobody has read since the last time. */
-static void close_unused(struct plog *l)
+void plog_note_delete_synced(struct plog *l)
+{
+	l->has_unsynced_delete = false;
+}
+
+void plog_close_unused(struct plog *l)
 {
 	for (int32_t i = 0; i < l->n - 1; i++) {
 		struct segment *s = &l->v[i];
@@ -126,9 +143,10 @@ enum err plog_retain(struct plog *l, int64_t bound, int64_t now_ms, int32_t *n_s
 	*n_segments = 0;
 	if ((e = plog_check_writable(l)))
 		return e;
-	if (l->exchange_end > 0 || atomic_exchange(&l->doomed_taken, true))
+	l->names_changed |= l->has_unsynced_delete;
+	if (l->exchange_end > 0)
 		return ERR_OK;
-	e = count_expired(l, now_ms, n_below(l, bound), &n);
+	e = count_expired(l, now_ms, n_below(l, bound), true, &n);
 	if (e == ERR_OK && n > 0 && n == l->n) {
 		MARK(everything_expired);
 		e = plog_roll(l, l->end);
@@ -140,11 +158,11 @@ enum err plog_retain(struct plog *l, int64_t bound, int64_t now_ms, int32_t *n_s
 	if (e == ERR_OK && n > 0)
 		e = plog_revoke_journal(l, l->v[n].base);
 	if (e == ERR_OK && n > 0)
-		e = delete_first(l, n, now_ms);
-	atomic_store(&l->doomed_taken, false);
+		e = delete_first(l, n == 1, now_ms);
 	if (e != ERR_OK)
 		return plog_fail(l, e);
-	close_unused(l);
+	if (n > 0)
+		l->start = i64_max(l->start, l->v[n - 1].base);
 	*n_segments = n;
 	return ERR_OK;
 }
@@ -158,7 +176,7 @@ enum err plog_retained_from(struct plog *l, int64_t retention_ms, int64_t retent
 
 	l->config.retention_ms = retention_ms;
 	l->config.retention_bytes = retention_bytes;
-	e = l->failed ? ERR_IO : count_expired(l, now_ms, n_below(l, bound), &n);
+	e = l->failed ? ERR_IO : count_expired(l, now_ms, n_below(l, bound), true, &n);
 	l->config = usual;
 	*start = i64_max(l->start, n > 0 ? plog_segment_end(l, n - 1) : 0);
 	return e;
@@ -169,39 +187,72 @@ bool plog_expires(struct plog *l, int64_t bound, int64_t now_ms)
 	int32_t n = 0;
 
 	return !l->failed && n_below(l, bound) == l->n &&
-	       count_expired(l, now_ms, l->n, &n) == ERR_OK && n == l->n;
+	       count_expired(l, now_ms, l->n, true, &n) == ERR_OK && n == l->n;
 }
 
-bool plog_has_doomed(struct plog *l)
+int32_t plog_estimate_expired(struct plog *l, int64_t bound, int64_t now_ms)
 {
-	return atomic_load(&l->doomed_taken) || l->n_doomed > 0;
+	int32_t n = 0;
+
+	if (l->exchange_end == 0)
+		(void)count_expired(l, now_ms, n_below(l, bound), false, &n);
+	return n;
 }
 
-void plog_purge(struct plog *l, int64_t now_ms)
+bool plog_is_older_than(const struct plog *l, int64_t below_offset, int64_t timestamp_ms)
+{
+	for (int32_t i = plog_segment_of(l, l->start); i < l->n && l->v[i].base < below_offset; i++)
+		if (l->v[i].max_time_ms == TIME_UNKNOWN || l->v[i].max_time_ms >= timestamp_ms)
+			return false;
+	return true;
+}
+
+struct plog_purge *plog_purge_begin(struct plog *l, int64_t now_ms)
+{
+	struct plog_purge *purge;
+	int32_t n = 0;
+
+	while (n < l->n_doomed && l->doomed[n].unlink_at_ms <= now_ms)
+		n++;
+	if (n == 0)
+		return NULL;
+	purge = mem_alloc(sizeof(*purge) + (size_t)n * sizeof(purge->bases[0]));
+	purge->env = l->home.env;
+	purge->n = n;
+	memcpy(purge->dir, l->dir, strlen(l->dir) + 1);
+	for (int32_t i = 0; i < n; i++)
+		purge->bases[i] = l->doomed[i].base;
+	return purge;
+}
+
+/* The next purge retries after a full disk; any other name that stays goes at the next start. */
+void plog_purge_work(struct plog_purge *purge)
 {
 	static const char *const suffixes[] = { ".log.deleted", ".index.deleted",
 						".timeindex.deleted" };
-	struct env *env = l->home.env;
+	struct segment_home home = { .dir = purge->dir };
 	bool is_refused = false;
-	int32_t n = 0;
 
-	if (atomic_exchange(&l->doomed_taken, true))
-		return;
-	/* Ascending in time.  A name that stays is a leftover for the next start to remove. */
-	for (; n < l->n_doomed && l->doomed[n].unlink_at_ms <= now_ms; n++) {
+	for (; purge->n_done < purge->n; purge->n_done++) {
 		for (size_t k = 0; k < ARRAY_LEN(suffixes); k++) {
 			char path[SEGMENT_PATH_MAX];
 
-			segment_path(path, &l->home, l->doomed[n].base, suffixes[k]);
-			is_refused |= env->files->unlink(env, path) == ERR_NOSPACE;
+			segment_path(path, &home, purge->bases[purge->n_done], suffixes[k]);
+			is_refused |= purge->env->files->unlink(purge->env, path) == ERR_NOSPACE;
 		}
 		if (is_refused)
-			break; /* retried by the next call */
+			return;
 	}
+}
+
+void plog_purge_end(struct plog *l, struct plog_purge *purge)
+{
+	int32_t n = i32_min(purge->n_done, l->n_doomed); /* a move may have replaced the log */
+
 	l->n_doomed -= n;
-	if (n > 0 && l->n_doomed > 0)
+	if (n > 0)
 		memmove(l->doomed, l->doomed + n, (size_t)l->n_doomed * sizeof(*l->doomed));
-	atomic_store(&l->doomed_taken, false);
+	mem_free(purge);
 }
 
 int32_t plog_segments(const struct plog *l)

@@ -97,8 +97,7 @@ struct plog {
 	int64_t exchange_base, exchange_end; /* under way for these offsets; end 0: none */
 	int64_t now_ms, lowered_ms; /* now_ms: of the last append */
 
-	/* by plog_retain or by plog_purge in a job: the other one waits */
-	atomic_bool doomed_taken;
+	bool has_unsynced_delete; /* plog_retain has left a sync to its caller */
 	struct doomed_segment *doomed;
 	int32_t n_doomed, cap_doomed;
 	char dir[];

@@ -220,13 +220,17 @@ static void skip_offsets(struct mirror_partition *mp)
 	enum mirrored_result result =
 		mirrored_skip_to(mp->partition, mp->copier.source_start, mp->copier.source_end);
 
-	if (result != MIRRORED_OK || !mp->partition) {
+	if (!mp->partition)
+		return;
+	if (result == MIRRORED_OK || mp->partition->discarding.is_cutting)
+		log_warn_if(
+			!before.is_new, "mirror", "the copy continues after offsets that it lacks",
+			F_Z("mirror", mp->fetcher->name), F_Z("partition", mp->partition->dir_name),
+			F_I64("from", before.end), F_I64("to", mp->copier.source_start));
+	if (result != MIRRORED_OK) {
 		wait_for_log(mp, result);
 		return;
 	}
-	log_warn_if(!before.is_new, "mirror", "the copy continues after offsets that it lacks",
-		    F_Z("mirror", mp->fetcher->name), F_Z("partition", mp->partition->dir_name),
-		    F_I64("from", before.end), F_I64("to", mp->copier.source_start));
 	after = fetch_make_view(mp);
 	copier_note_skip(&mp->copier, &after);
 	fetch_wake(mp);

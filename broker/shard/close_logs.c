@@ -31,7 +31,7 @@ static void prepare_log(struct job *job)
 {
 	struct closing *c = CONTAINER_OF(job, struct closing, job);
 
-	former_retention_persist(c->p);
+	former_retention_persist_now(c->p);
 	c->is_prepared = !plog_prepare_close(c->p->log) && !persist_epochs_now(c->p) &&
 			 !persist_producers_unsynced(c->p);
 }

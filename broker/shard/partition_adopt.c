@@ -65,6 +65,25 @@ static void assign_role(struct partition *p, const struct image_partition *ip, i
 	follow(p);
 }
 
+/* A role is taken with the log's end and its producers, so it waits while a job changes them. */
+static bool postpone_adoption(struct partition *p, const struct image_topic *t)
+{
+	struct discarding *d = &p->discarding;
+
+	d->is_adoption_due = d->is_cutting || (d->is_adoption_due && p->rebuilding.is_pending);
+	if (!d->is_adoption_due)
+		return false;
+	take_conf(p, t);
+	copy_state_notify(p); /* its mirror may be gone */
+	return true;
+}
+
+void partition_resume_adoption(struct partition *p)
+{
+	if (p->discarding.is_adoption_due && p->state == PARTITION_OPEN && !p->shard->is_stopping)
+		adopt(p, image_topic_by_id(p->shard->image, p->topic_id));
+}
+
 /* Every image is given to the replica, which ignores what it knows already.  Until it has carried
  * out a mirror's truncation order it has no leader; maintenance.c retries. */
 static void adopt(struct partition *p, const struct image_topic *t)
@@ -75,14 +94,20 @@ static void adopt(struct partition *p, const struct image_topic *t)
 	atomic_fetch_add_explicit(&p->shard->broker->n_changes, 1, memory_order_relaxed);
 	dir_assignments_check(p, ip);
 	succession_note(p, ip);
+	if (postpone_adoption(p, t))
+		return;
 	copy_pacing_adopt(p, ip);
 	take_conf(p, t);
 	copy_state_adopt(p, t);
 	if (copy_state_has_order(p)) {
 		assign_role(p, ip, -1);
 		copy_state_carry_out_order(p);
-		if (p->state != PARTITION_OPEN || copy_state_has_order(p))
-			return;
+		return;
+	}
+	if (ip->leader_epoch > p->replica.leader_epoch && p->rebuilding.is_pending) {
+		assign_role(p, ip, -1);
+		p->discarding.is_adoption_due = true;
+		return;
 	}
 	assign_role(p, ip, has_resigned ? -1 : ip->leader);
 	copy_state_notify(p);
@@ -135,6 +160,8 @@ void partition_refresh_conf(struct partition *p, const struct image_topic *t)
 {
 	int32_t was = p->replica.min_isr;
 
+	if (postpone_adoption(p, t))
+		return;
 	take_conf(p, t);
 	if (p->conf.min_insync_replicas != was)
 		partition_step(p,

@@ -78,7 +78,7 @@ void partition_close(struct partition *p, bool is_synced)
 		return;
 	}
 	if (!is_synced) {
-		former_retention_persist(p);
+		former_retention_persist_now(p);
 		e = persist_epochs_now(p);
 		if (!e && plog_end(p->log) > 0)
 			e = persist_producers_now(p);

@@ -118,6 +118,7 @@ const struct partition_listener partition_listeners[] = {
 	  .dropped = flushing_note_dropped,
 	  .freed = flushing_forget },
 	{ .freed = compact_run_free },
+	{ .change_ended = partition_resume_adoption },
 	{ .range_changed = checkpoints_note_range },
 	{ .freed = trash_put_end_run },
 	{ .range_changed = forget_damage_past_end, .freed = scrubbing_free },

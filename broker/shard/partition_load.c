@@ -2,6 +2,7 @@
  * back. */
 #include <stdatomic.h>
 
+#include "broker/log/holes.h"
 #include "broker/log/log.h"
 #include "broker/log/format/logdir.h"
 #include "broker/log/format/partition_meta.h"
@@ -83,6 +84,23 @@ static int32_t find_saved_epoch(void *arg, int64_t offset)
 	return epoch_cache_at(&j->p->epochs, offset);
 }
 
+static enum err complete_producers(struct open_job *j)
+{
+	struct partition *p = j->p;
+	enum err e;
+
+	/* Records are missing behind the snapshot, or before it: see partition_rebuild.c. */
+	if ((j->has_gap && !plog_has_holes(j->log)) ||
+	    (j->next >= 0 && j->next != plog_end(j->log))) {
+		producers_clear(&p->producers);
+		p->doubts_producers = true;
+	}
+	if ((e = aborts_cut(j->job.home, j->path, j->log, &p->aborted, &p->aborts_saved)))
+		return e;
+	e = partition_rebuild_now(p, j->log);
+	return plog_is_shortage(e) ? ERR_OK : e; /* retried before the first append */
+}
+
 /* Epochs and producers are loaded first, so that the replay behind the snapshot completes them. */
 static enum err load(struct open_job *j, struct plog_names *names)
 {
@@ -90,6 +108,8 @@ static enum err load(struct open_job *j, struct plog_names *names)
 	bool is_void = false;
 	enum err e;
 
+	if ((e = former_retention_load(j->p, j->path)))
+		return e;
 	if (names->is_lowered && (e = plog_point_is_void(env, j->path, &is_void)))
 		return e;
 	if (is_void)
@@ -98,7 +118,8 @@ static enum err load(struct open_job *j, struct plog_names *names)
 		return e;
 	j->epochs_loaded = j->p->epochs.version;
 	j->options.find_saved_epoch = find_saved_epoch;
-	if ((e = persist_load_producers(env, j->p, j->path, names, INT64_MAX, &j->snapshot)))
+	if ((e = persist_load_producers(env, &j->p->producers, j->path, names, INT64_MAX,
+					&j->snapshot)))
 		return e;
 	if ((e = aborts_load(env, j->p, j->path, names, j->snapshot)) == ERR_CORRUPT) {
 		j->snapshot = -1; /* its markers tell the same */
@@ -123,6 +144,7 @@ static enum err load(struct open_job *j, struct plog_names *names)
 	 * what is not there cannot diverge. */
 	if (plog_start(j->log) == plog_end(j->log))
 		epoch_cache_truncate_end(&j->p->epochs, 0);
+	j->producers_err = complete_producers(j);
 	return ERR_OK;
 }
 

@@ -16,10 +16,8 @@
 #include "broker/log/log.h"
 #include "broker/log/format/logdir.h"
 #include "broker/shard/balance/disk_choices.h"
-#include "broker/shard/partition/aborts.h"
 #include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/dirs/dirs.h"
-#include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/persist.h"
 #include "broker/shard/partition_open_priv.h"
 #include "broker/shard/replication/replica_report.h"
@@ -477,17 +475,8 @@ static void opened(struct open_job *j)
 				  : 0;
 	if (j->found && j->left == LEFT_OURS)
 		load_reconcile(j);
-	/* Records are missing behind the snapshot, or before it: see partition_rebuild.c. */
-	if ((j->has_gap && !plog_has_holes(p->log)) ||
-	    (j->next >= 0 && j->next != plog_end(p->log))) {
-		producers_clear(&p->producers);
-		p->doubts_producers = true;
-	}
-	if ((j->err = aborts_cut(p, plog_end(p->log))))
+	if ((j->err = j->producers_err))
 		return;
-	j->err = partition_know_producers(p);
-	if (plog_is_shortage(j->err))
-		j->err = ERR_OK; /* looked for again before the first append */
 	if (j->recovery.bytes_scanned > 0 || j->recovery.bytes_cut > 0)
 		log_info("partition", "recovered", F_Z("partition", p->dir_name),
 			 F_I64("segments_scanned", j->recovery.segments_scanned),

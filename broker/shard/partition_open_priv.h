@@ -26,6 +26,7 @@ struct open_job {
 	struct plog_recovery recovery;
 	struct plog *log;
 	enum err err;
+	enum err producers_err; /* the log is open all the same, so nothing is retried */
 	uint32_t epochs_loaded; /* version of the epochs as the file has them */
 	bool is_learning;       /* from batches */
 	struct uuid stray_id;   /* for a directory that does not say whose it is */

@@ -402,8 +402,7 @@ static void take_append(struct replica *r, const struct replica_event *ev,
 	out->hw_moved = high > r->high_watermark;
 	r->high_watermark = i64_max(high, r->high_watermark);
 	start = i64_min(ev->appended.leader_log_start, r->high_watermark);
-	out->log_start_moved = start > r->log_start;
-	r->log_start = i64_max(start, r->log_start);
+	out->trim_to = start > r->log_start ? start : 0;
 }
 
 /* KAFKA-9491: a cut moves the high watermark with the log, at either end. */

@@ -130,10 +130,10 @@ struct replica_event {
 struct replica_effects {
 	bool became_leader, became_follower, lost_leadership;  /* of a new leader epoch */
 	bool hw_moved;           /* wake fetches and acks=all produces up to high_watermark */
-	bool log_start_moved;    /* follower: plog_advance_start to the replica's log_start */
 	bool propose_isr;        /* send AlterPartition with `isr`, recovery state RECOVERED */
 	uint32_t isr, proposal;
 	bool isr_changed;        /* the committed ISR changed: produces parked on it look again */
+	int64_t trim_to;         /* follower: raise the log start, then send TRUNCATED; 0: no */
 };
 
 void replica_init(struct replica *, int32_t self, int64_t lag_max_ms);

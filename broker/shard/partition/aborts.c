@@ -4,14 +4,15 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 
-static struct txn_index_row *rows_of(const struct partition *, const struct plog *, int32_t from,
+static struct txn_index_row *rows_of(const struct aborted *, const struct plog *, int32_t from,
 				     int32_t to);
 
 /* From the first transaction on that is still open nothing is decided. */
-void aborts_note(struct partition *p, const struct producer_append *a)
+void aborts_note(struct aborted *aborted, const struct producers *producers,
+		 const struct producer_append *a)
 {
-	const struct producer_entry *e = a->is_abort ? producers_find(&p->producers, a->id) : NULL;
-	const struct unstable *u = &p->producers.unstable;
+	const struct producer_entry *e = a->is_abort ? producers_find(producers, a->id) : NULL;
+	const struct unstable *u = &producers->unstable;
 	int64_t stable = a->last_offset + 1;
 
 	if (!e || e->txn_first_offset < 0)
@@ -19,32 +20,33 @@ void aborts_note(struct partition *p, const struct producer_append *a)
 	for (int32_t i = 0; i < u->n && stable > a->last_offset; i++)
 		if (u->v[i].marker < 0 && u->v[i].first != e->txn_first_offset)
 			stable = u->v[i].first;
-	aborted_add(&p->aborted, &(struct aborted_txn){ .producer_id = a->id,
-							.first_offset = e->txn_first_offset,
-							.last_offset = a->last_offset,
-							.last_stable = stable });
+	aborted_add(aborted, &(struct aborted_txn){ .producer_id = a->id,
+						    .first_offset = e->txn_first_offset,
+						    .last_offset = a->last_offset,
+						    .last_stable = stable });
 }
 
 /* The segment that the log ends in now is written to again: its file must not know of what was cut.
  */
-enum err aborts_cut(struct partition *p, int64_t end)
+enum err aborts_cut(struct env *env, const char *dir, const struct plog *log,
+		    struct aborted *aborted, int64_t *saved)
 {
-	char dir[PARTITION_PATH_MAX];
+	int64_t end = plog_end(log);
 	struct txn_index_row *v;
-	int32_t n, before = p->aborted.n;
+	int32_t from, before = aborted->n;
 	enum err e;
 
-	aborted_cut(&p->aborted, end);
-	if (p->aborted.n == before || p->aborts_saved <= end) {
-		p->aborts_saved = i64_min(p->aborts_saved, end); /* others will come there */
+	aborted_cut(aborted, end);
+	if (aborted->n == before || *saved <= end) {
+		*saved = i64_min(*saved, end); /* others will come there */
 		return ERR_OK;
 	}
-	partition_path(p, dir);
-	p->aborts_saved = plog_segment_base(p->log, end);
-	if ((e = txn_index_remove(p->shard->env, dir, p->aborts_saved)))
+	*saved = plog_segment_base(log, end);
+	if ((e = txn_index_remove(env, dir, *saved)))
 		return e;
-	v = aborts_unsaved(p, end, &n);
-	e = txn_index_write(p->shard->env, dir, v, n);
+	from = aborted_from(aborted, *saved);
+	v = rows_of(aborted, log, from, aborted->n);
+	e = txn_index_write(env, dir, v, aborted->n - from);
 	mem_free(v);
 	return e;
 }
@@ -64,24 +66,24 @@ struct txn_index_row *aborts_unsaved(const struct partition *p, int64_t upto, in
 		return NULL;
 	from = aborted_from(&p->aborted, plog_segment_base(p->log, p->aborted.v[from].last_offset));
 	*n = to - from;
-	return rows_of(p, p->log, from, to);
+	return rows_of(&p->aborted, p->log, from, to);
 }
 
 struct txn_index_row *aborts_all(const struct partition *p, const struct plog *copy, int32_t *n)
 {
 	*n = p->aborted.n;
-	return rows_of(p, copy, 0, p->aborted.n);
+	return rows_of(&p->aborted, copy, 0, p->aborted.n);
 }
 
-static struct txn_index_row *rows_of(const struct partition *p, const struct plog *log,
-				     int32_t from, int32_t to)
+static struct txn_index_row *rows_of(const struct aborted *a, const struct plog *log, int32_t from,
+				     int32_t to)
 {
 	struct txn_index_row *v = mem_alloc((size_t)(to - from) * sizeof(*v) + 1);
 
 	for (int32_t i = from; i < to; i++)
-		v[i - from] = (struct txn_index_row){ .segment = plog_segment_base(
-							      log, p->aborted.v[i].last_offset),
-						      .txn = p->aborted.v[i] };
+		v[i - from] = (struct txn_index_row){
+			.segment = plog_segment_base(log, a->v[i].last_offset), .txn = a->v[i]
+		};
 	return v;
 }
 

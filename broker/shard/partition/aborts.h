@@ -3,6 +3,7 @@
  * Rows are found in the markers as these are appended or replayed.  The files are written together
  * with the producers' snapshots, so whatever lies below the newest snapshot is in them. */
 #pragma once
+#include "broker/core/partition/aborted_txns.h"
 #include "broker/core/partition/producer.h"
 #include "broker/log/format/txn_index.h"
 
@@ -10,9 +11,10 @@ struct partition;
 struct plog;
 
 /* Before the producers take note of a batch. */
-void aborts_note(struct partition *, const struct producer_append *);
-/* The log ends, or begins, elsewhere. */
-must_check enum err aborts_cut(struct partition *, int64_t end);
+void aborts_note(struct aborted *, const struct producers *, const struct producer_append *);
+/* From a job, after a truncation of the log in `dir`.  *saved is as partition.aborts_saved. */
+must_check enum err aborts_cut(struct env *, const char *dir, const struct plog *, struct aborted *,
+			       int64_t *saved);
 void aborts_raise_start(struct partition *, int64_t start);
 
 /* Those below `upto` that are not saved yet, with all of their segments; heap.  *n may be 0. */

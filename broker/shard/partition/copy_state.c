@@ -1,6 +1,7 @@
 /* copy_state.c - see copy_state.h. */
 #include "broker/shard/partition/copy_state.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 
 #include "broker/log/format/order_file.h"
@@ -14,6 +15,21 @@
 #include "common/base/log.h"
 #include "common/meta/mirrors.h"
 
+struct order {
+	struct discard_cut cut;
+	struct env *env;
+	int32_t epoch, last_epoch; /* the order's; that of the log's last batch */
+	int32_t done_epoch;
+	bool was_due, delays_applied;
+	uint8_t empty_batch[BATCH_HEADER_BYTES];
+	char dir[PARTITION_PATH_MAX];
+};
+
+struct deferred_drop {
+	struct mail mail;
+	struct partition *p;
+};
+
 /* A log that already reaches past the new end was replayed without knowing it. */
 static void adopt_copied_end(struct partition *p)
 {
@@ -23,9 +39,7 @@ static void adopt_copied_end(struct partition *p)
 		producers_clear(&p->producers);
 		p->doubts_producers = true;
 	}
-	if (partition_know_producers(p))
-		log_warn("partition", "the producer state will be rebuilt before its next use",
-			 F_Z("partition", p->dir_name));
+	(void)!partition_know_producers(p); /* a failed rebuild is retried before the next use */
 }
 
 void copy_state_adopt(struct partition *p, const struct image_topic *t)
@@ -52,7 +66,8 @@ void copy_state_notify(struct partition *p)
 {
 	struct mirror_hooks *hooks = p->shard->mirror_hooks;
 
-	if (hooks && p->copy.topic_state && partition_is_leader(p))
+	if (hooks && p->copy.topic_state && partition_is_leader(p) &&
+	    !p->discarding.is_adoption_due)
 		hooks->lead(hooks, p);
 	else if (hooks && p->mirror)
 		hooks->leave(p);
@@ -66,29 +81,52 @@ bool copy_state_has_order(const struct partition *p)
 /* Every epoch in the log was below the order's when it was given, so a higher one proves that the
  * order was carried out even if the file is lost.  An unreadable file was written for some order:
  * if that was an earlier one, the leader or the source will tell where this log diverges. */
-static enum err read_done_order(struct partition *p, const char *dir)
+static enum err read_done_order(struct order *o)
 {
-	enum err e = order_file_read(p->shard->env, dir, &p->copy.done_order);
-	int32_t last_epoch = epoch_cache_at(&p->epochs, plog_end(p->log) - 1);
+	enum err e = order_file_read(o->env, o->dir, &o->done_epoch);
 
-	if (e == ERR_CORRUPT || (!e && last_epoch >= p->mirroring.order_epoch))
-		p->copy.done_order = p->mirroring.order_epoch;
+	if (e == ERR_CORRUPT || (!e && o->last_epoch >= o->epoch))
+		o->done_epoch = o->epoch;
 	return e == ERR_CORRUPT ? ERR_OK : e;
 }
 
+static void prepare_order(struct discard_cut *c)
+{
+	struct order *o = CONTAINER_OF(c, struct order, cut);
+	const struct partition *p = c->change.p;
+
+	partition_path(p, o->dir);
+	o->last_epoch = epoch_cache_at(&p->epochs, plog_end(p->log) - 1);
+	if (c->offset <= 0)
+		return;
+	partition_make_empty_batch(o->empty_batch);
+	batch_stamp(o->empty_batch, o->empty_batch, c->offset - 1,
+		    epoch_cache_at(&p->epochs, c->offset - 2));
+	(void)batch_view(&c->batch, o->empty_batch, sizeof(o->empty_batch));
+}
+
+/* Nothing is appended before the file is written, so after a crash the order is safely repeated. */
+static enum err run_order(struct discard_cut *c, struct plog *log)
+{
+	struct order *o = CONTAINER_OF(c, struct order, cut);
+	enum err e = read_done_order(o);
+
+	if (e || o->done_epoch >= o->epoch)
+		return e;
+	o->was_due = true;
+	if (!(e = discard_run_cut(c, log)) && !(e = order_file_write(o->env, o->dir, o->epoch)))
+		o->done_epoch = o->epoch;
+	return e;
+}
+
 /* A checkpoint that is ahead of the log would make the next start report lost records. */
-static enum err truncate_as_ordered(struct partition *p)
+static void lower_checkpoints(struct partition *p)
 {
 	struct reconcile *r = &p->reconcile;
-	bool was_in_gap;
-	enum err e = discard_ordered_end(p, p->mirroring.truncate_offset, &was_in_gap);
 
-	if (!e && was_in_gap)
-		e = partition_write_empty_batch(p, p->mirroring.truncate_offset - 1);
 	r->checkpointed_high_watermark = i64_min(r->checkpointed_high_watermark, plog_end(p->log));
 	r->tombstones_removed_to = i64_min(r->tombstones_removed_to, plog_end(p->log));
 	checkpoints_hurry(p->shard->broker);
-	return e;
 }
 
 static void postpone_order(struct partition *p, enum err e)
@@ -103,33 +141,59 @@ static void postpone_order(struct partition *p, enum err e)
 	p->copy.logged_order = p->mirroring.order_epoch;
 }
 
-/* Nothing is appended before the file is written, so after a crash the order is safely repeated. */
+static void end_order(struct discard_cut *c, enum err e)
+{
+	struct order *o = CONTAINER_OF(c, struct order, cut);
+	struct partition *p = c->change.p;
+	bool has_failed = e && e != ERR_CLOSED && e != ERR_PENDING;
+
+	p->copy.done_order = i32_max(p->copy.done_order, o->done_epoch);
+	p->discarding.is_adoption_due |= !e;
+	if (o->was_due)
+		lower_checkpoints(p);
+	if (has_failed && plog_is_shortage(e) && !plog_failed(p->log))
+		postpone_order(p, e);
+	else if (has_failed)
+		partition_fail(p, e);
+	if (o->delays_applied) {
+		list_remove(&p->opening);
+		shard_note_applied(p->shard);
+	}
+	mem_free(o);
+}
+
 void copy_state_carry_out_order(struct partition *p)
 {
-	char dir[PARTITION_PATH_MAX];
-	enum err e;
+	struct shard *s = p->shard;
+	struct order *o = mem_alloc(sizeof(*o));
 
-	if (partition_fail_if_lost(p) || persist_is_busy(p))
-		return;
-	partition_path(p, dir);
-	e = read_done_order(p, dir);
-	if (!e && !copy_state_has_order(p))
-		return;
-	if (!e && !(e = truncate_as_ordered(p)))
-		e = order_file_write(p->shard->env, dir, p->mirroring.order_epoch);
-	if (!e)
-		p->copy.done_order = p->mirroring.order_epoch;
-	else if (plog_is_shortage(e) && !plog_failed(p->log))
-		postpone_order(p, e);
-	else
-		partition_fail(p, e);
+	o->cut = (struct discard_cut){ .kind = CUT_ORDERED,
+				       .offset = p->mirroring.truncate_offset,
+				       .why = { DISCARD_MIRROR_ORDER, EVIDENCE_OPERATOR_ORDER },
+				       .prepare = prepare_order,
+				       .work = run_order,
+				       .done = end_order };
+	o->env = s->env;
+	o->epoch = p->mirroring.order_epoch;
+	/* The operator's command returns when the brokers have applied its metadata. */
+	o->delays_applied = list_empty(&p->opening);
+	if (o->delays_applied) {
+		p->opening_before = i64_max(s->image_before, atomic_load(&s->applied));
+		list_push_back(&s->openings, &p->opening);
+	}
+	discard_submit_cut(p, &o->cut);
 }
 
 /* Restored from the trash it is an ordinary topic, whose producers may have the source's ids. */
-void copy_state_note_dropped(struct partition *p)
+static void save_dropped_producers(struct mail *mail)
 {
-	if (!p->trash || !p->mirroring.was_copy || p->state != PARTITION_OPEN ||
-	    plog_end(p->log) == 0)
+	struct deferred_drop *d = CONTAINER_OF(mail, struct deferred_drop, mail);
+	struct partition *p = d->p;
+
+	if (log_change_defer(p, mail))
+		return;
+	mem_free(d);
+	if (plog_end(p->log) == 0)
 		return;
 	if (p->is_read_only && !copy_state_is_sealed(p)) {
 		p->producers.copied_end = plog_end(p->log);
@@ -137,6 +201,17 @@ void copy_state_note_dropped(struct partition *p)
 	}
 	if (!partition_know_producers(p))
 		persist_producers(p, plog_end(p->log));
+}
+
+void copy_state_note_dropped(struct partition *p)
+{
+	struct deferred_drop *d;
+
+	if (!p->trash || !p->mirroring.was_copy || p->state != PARTITION_OPEN)
+		return;
+	d = mem_alloc(sizeof(*d));
+	*d = (struct deferred_drop){ .mail.fn = save_dropped_producers, .p = p };
+	save_dropped_producers(&d->mail);
 }
 
 enum err copy_state_write_beside(const struct partition *p, const char *dir)

@@ -30,7 +30,8 @@ void copy_state_adopt(struct partition *, const struct image_topic *);
 /* After it has: calls mirror_hooks. */
 void copy_state_notify(struct partition *);
 bool copy_state_has_order(const struct partition *);
-/* The replica neither leads nor follows.  The order may have to wait, or the partition fail. */
+/* The replica neither leads nor follows.  It adopts the metadata again after a job has carried the
+ * order out.  The order may have to wait, or the partition fail. */
 void copy_state_carry_out_order(struct partition *);
 void copy_state_note_dropped(struct partition *);
 /* A move takes the record of orders to the replica's new directory. */

@@ -2,9 +2,11 @@
 #include "broker/shard/partition/discard.h"
 
 #include "broker/log/holes.h"
+#include "broker/log/retention.h"
 #include "broker/shard/base/agreement.h"
 #include "broker/shard/dirs/dirs.h"
-#include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/partition_truncate.h"
+#include "broker/shard/partition/persist.h"
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/trash/trash.h"
@@ -15,6 +17,15 @@
 /* A follower's clock and log lag a little behind its leader's. */
 #define FOLLOWER_SLACK_MS 5000
 #define FOLLOWER_SLACK_PERCENT 10
+#define ALWAYS_ROUTINE INT64_MAX
+#define NEVER_ROUTINE (-1)
+
+struct trim {
+	struct log_change change;
+	int64_t offset, routine_before_ms;
+	struct discard why;
+	struct trash_put *trash;
+};
 
 static enum discard_verdict decide(const struct partition *p, struct discard d)
 {
@@ -93,124 +104,65 @@ void discard_second_copies(struct partition *p)
 	}
 }
 
-/* A follower is not told why its leader's log start has moved.  It is routine if a coordinator has
+static bool is_served(const struct partition *p)
+{
+	return p->state == PARTITION_OPEN && !p->is_dropped;
+}
+
+/* ---- the start of a log ---------------------------------------------------------------------- */
+
+static Weir__TrashReason get_trash_reason(struct discard d)
+{
+	if (d.reason == DISCARD_TRIMMED)
+		return WEIR__TRASH_REASON__TRASH_TRIMMED;
+	if (d.reason == DISCARD_DIVERGED || d.reason == DISCARD_MISSED_TOMBSTONES ||
+	    d.reason == DISCARD_MIRROR_ORDER)
+		return WEIR__TRASH_REASON__TRASH_TRUNCATED;
+	return WEIR__TRASH_REASON__TRASH_LEADER_LOG_START;
+}
+
+/* The records below `offset` need no entry in the trash if all are older than the result.
+ *
+ * A follower is not told why its leader's log start has moved.  It is routine if a coordinator has
  * rewritten its log, or if this replica's own retention would remove these records, too. */
-static bool is_routine_on_follower(struct partition *p, int64_t offset)
+static int64_t find_routine_time(const struct partition *p, int64_t offset, struct discard d)
 {
 	const struct retention_limits *limits = &p->former_retention.limits;
-	int64_t left = plog_bytes_between(p->log, offset, plog_end(p->log)), kept_from;
+	int64_t left = plog_bytes_between(p->log, offset, plog_end(p->log)), before_ms;
 
-	if (topic_name_internal(p->topic))
-		return true;
-	former_retention_persist(p);
-	if (limits->bytes >= 0 &&
-	    (!is_in_sync(p) || left >= limits->bytes / 100 * (100 - FOLLOWER_SLACK_PERCENT)))
-		return true;
-	return limits->ms >= 0 && discard_is_allowed(p, DISCARD_RETENTION_TIME) &&
-	       !plog_first_since(p->log,
-				 i64_max(0, env_wall_ms(p->shard->env) - limits->ms +
-						    i64_min(FOLLOWER_SLACK_MS, limits->ms)),
-				 &kept_from) &&
-	       kept_from >= i64_min(offset, plog_end(p->log));
+	if (decide(p, d) != DISCARD_TO_TRASH || offset <= plog_start(p->log))
+		return ALWAYS_ROUTINE;
+	if (get_trash_reason(d) != WEIR__TRASH_REASON__TRASH_LEADER_LOG_START)
+		return NEVER_ROUTINE;
+	if (topic_name_internal(p->topic) ||
+	    (limits->bytes >= 0 &&
+	     (!is_in_sync(p) || left >= limits->bytes / 100 * (100 - FOLLOWER_SLACK_PERCENT))))
+		return ALWAYS_ROUTINE;
+	if (limits->ms < 0 || !discard_is_allowed(p, DISCARD_RETENTION_TIME))
+		return NEVER_ROUTINE;
+	before_ms = i64_max(0, env_wall_ms(p->shard->env) - limits->ms +
+				       i64_min(FOLLOWER_SLACK_MS, limits->ms));
+	return plog_is_older_than(p->log, offset, before_ms) ? ALWAYS_ROUTINE : before_ms;
 }
 
-/* Before the records below `offset` go. */
-static void trash_log_start(struct partition *p, int64_t offset, struct discard d)
+/* In a job, before the records below `offset` go. */
+static void trash_log_start(struct trash_put *put, struct plog *log, int64_t offset,
+			    int64_t routine_before_ms)
 {
-	if (decide(p, d) != DISCARD_TO_TRASH ||
-	    i64_min(offset, plog_end(p->log)) <= plog_start(p->log))
+	int64_t kept_from;
+
+	if (routine_before_ms == ALWAYS_ROUTINE)
 		return;
-	if (d.reason == DISCARD_TRIMMED)
-		trash_put_records(p, WEIR__TRASH_REASON__TRASH_TRIMMED, 0, offset);
-	else if (d.reason == DISCARD_DIVERGED || d.reason == DISCARD_MISSED_TOMBSTONES)
-		trash_put_records(p, WEIR__TRASH_REASON__TRASH_TRUNCATED, 0, offset);
-	else if (!is_routine_on_follower(p, offset))
-		trash_put_records(p, WEIR__TRASH_REASON__TRASH_LEADER_LOG_START, 0, offset);
+	if (routine_before_ms == NEVER_ROUTINE ||
+	    plog_first_since(log, routine_before_ms, &kept_from) || kept_from < offset)
+		trash_put_records(put, log, 0, offset);
 }
 
-/* Before retention runs with these limits: what the former ones would have kept. */
-static void trash_shortened(struct partition *p, const struct plog_config *now, int64_t bound,
-			    int64_t now_ms)
-{
-	const struct retention_limits *former = &p->former_retention.limits;
-	int64_t former_ms, from, to;
-
-	former_retention_persist(p);
-	former_ms = now->retention_ms < 0 ? -1 : former->ms; /* the clock may be in doubt */
-	if ((former_ms != now->retention_ms || former->bytes != now->retention_bytes) &&
-	    !plog_retained_from(p->log, former_ms, former->bytes, bound, now_ms, &from) &&
-	    !plog_retained_from(p->log, now->retention_ms, now->retention_bytes, bound, now_ms,
-				&to))
-		trash_put_records(p, WEIR__TRASH_REASON__TRASH_RETENTION_SHORTENED, from, to);
-}
-
-enum err discard_log_end(struct partition *p, int64_t offset, struct discard d)
-{
-	int64_t end = plog_end(p->log);
-	enum err e;
-
-	if (decide(p, d) == DISCARD_REFUSE)
-		return ERR_DENIED;
-	if (decide(p, d) == DISCARD_TO_TRASH)
-		trash_put_records(p, WEIR__TRASH_REASON__TRASH_TRUNCATED, offset, end);
-	e = partition_truncate(p, offset);
-	log_discard(p, d, plog_end(p->log), end);
-	return e;
-}
-
-enum err discard_whole_log(struct partition *p, int64_t offset, struct discard d)
-{
-	int64_t start = plog_start(p->log), end = plog_end(p->log);
-	enum err e;
-
-	if (decide(p, d) == DISCARD_REFUSE)
-		return ERR_DENIED;
-	trash_log_start(p, end, d);
-	if (!(e = partition_restart(p, offset)))
-		log_discard(p, d, start, end);
-	return e;
-}
-
-/* Neither a restart nor a follower would come to such an end. */
-static bool ends_in_gap(struct partition *p)
-{
-	int64_t end = plog_end(p->log);
-	struct plog_read last;
-
-	if (!plog_has_holes(p->log) || plog_start(p->log) == end ||
-	    plog_read(p->log, end - 1, end, 1, true, &last))
-		return false;
-	file_put(last.file);
-	return last.n == 0;
-}
-
-enum err discard_ordered_end(struct partition *p, int64_t offset, bool *was_in_gap)
-{
-	struct discard d = { DISCARD_MIRROR_ORDER, EVIDENCE_OPERATOR_ORDER };
-	int64_t start = plog_start(p->log), end = plog_end(p->log);
-	enum err e;
-
-	*was_in_gap = false;
-	if (offset >= end)
-		return ERR_OK;
-	if (decide(p, d) != DISCARD_TO_TRASH || offset < 0)
-		return ERR_DENIED;
-	if ((e = trash_try_records(p, WEIR__TRASH_REASON__TRASH_TRUNCATED, offset, end)))
-		return e;
-	e = offset <= start ? partition_restart(p, offset) : partition_truncate(p, offset);
-	log_discard(p, d, i64_max(start, plog_end(p->log)), end);
-	*was_in_gap = !e && plog_end(p->log) == offset && ends_in_gap(p);
-	return *was_in_gap ? partition_truncate(p, offset - 1) : e;
-}
-
-enum err discard_log_start(struct partition *p, int64_t offset, struct discard d)
+static enum err raise_start(struct partition *p, int64_t offset, struct discard d)
 {
 	int64_t start = plog_start(p->log);
 	enum err e;
 
-	if (decide(p, d) == DISCARD_REFUSE)
-		return ERR_DENIED;
-	trash_log_start(p, offset, d);
 	if (trash_is_urgent(p->shard->broker, p->dir))
 		p->shard->next_care_ms = 0; /* the next turn looks at idle partitions, too */
 	e = plog_advance_start(p->log, offset);
@@ -220,24 +172,248 @@ enum err discard_log_start(struct partition *p, int64_t offset, struct discard d
 	return e;
 }
 
-enum err discard_old_segments(struct partition *p, int64_t bound, int32_t *n_segments)
+static bool is_trim_wanted(const struct trim *t)
 {
-	struct plog_config usual = partition_log_config(p), allowed = usual;
-	int64_t now_ms = env_wall_ms(p->shard->env);
+	const struct partition *p = t->change.p;
+
+	return is_served(p) && t->offset > plog_start(p->log) &&
+	       (t->why.reason == DISCARD_LEADER_LOG_START || partition_is_leader(p));
+}
+
+static void unqueue_trim(const struct trim *t)
+{
+	if (t->change.p->discarding.queued_trim == t)
+		t->change.p->discarding.queued_trim = NULL;
+}
+
+static bool begin_trim(struct log_change *c)
+{
+	struct trim *t = CONTAINER_OF(c, struct trim, change);
+
+	unqueue_trim(t);
+	if (!is_trim_wanted(t))
+		return false;
+	t->routine_before_ms = find_routine_time(c->p, t->offset, t->why);
+	t->trash = trash_put_begin(c->p, get_trash_reason(t->why));
+	return true;
+}
+
+static enum err run_trim(struct log_change *c, struct plog *log)
+{
+	struct trim *t = CONTAINER_OF(c, struct trim, change);
+
+	trash_log_start(t->trash, log, t->offset, t->routine_before_ms);
+	return ERR_OK;
+}
+
+static void end_trim(struct log_change *c, enum err e)
+{
+	struct trim *t = CONTAINER_OF(c, struct trim, change);
+
+	unqueue_trim(t);
+	trash_put_end(t->trash, c->p);
+	if (!e && is_trim_wanted(t) && (e = raise_start(c->p, t->offset, t->why)))
+		partition_fail(c->p, e);
+	mem_free(t);
+}
+
+enum err discard_log_start(struct partition *p, int64_t offset, struct discard d)
+{
+	struct trim *t = p->discarding.queued_trim;
+
+	/* Changes keep their order, so `offset` means the same records when the job runs. */
+	ASSERT(!p->discarding.is_cutting);
+	if (decide(p, d) == DISCARD_REFUSE)
+		return ERR_DENIED;
+	if (find_routine_time(p, offset, d) == ALWAYS_ROUTINE || trash_put_skip_trim(p))
+		return raise_start(p, offset, d);
+	if (!t || t->why.reason != d.reason) {
+		t = p->discarding.queued_trim = mem_alloc(sizeof(*t));
+		t->change = (struct log_change){ .begin = begin_trim,
+						 .work = run_trim,
+						 .end = end_trim };
+		t->why = d;
+		log_change_submit(p, &t->change);
+	}
+	t->offset = i64_max(t->offset, offset);
+	return ERR_OK;
+}
+
+/* ---- retention ------------------------------------------------------------------------------- */
+
+int32_t discard_plan_expiry(struct discard_expiry *x, struct partition *p)
+{
+	struct plog_config usual = partition_log_config(p);
+	int32_t n;
+
+	x->allowed = usual;
+	if (x->is_continued || !discard_is_allowed(p, DISCARD_RETENTION_TIME))
+		x->allowed.retention_ms = -1;
+	if (x->is_continued || !discard_is_allowed(p, DISCARD_RETENTION_SIZE))
+		x->allowed.retention_bytes = -1;
+	plog_set_config(p->log, &x->allowed);
+	n = plog_estimate_expired(p->log, x->bound, x->now_ms);
+	plog_set_config(p->log, &usual);
+	return n;
+}
+
+void discard_begin_expiry(struct discard_expiry *x, struct partition *p)
+{
+	x->former = p->former_retention.limits;
+	if (x->allowed.retention_ms < 0)
+		x->former.ms = -1; /* the clock may be in doubt */
+	if (!x->is_continued && (x->former.ms != x->allowed.retention_ms ||
+				 x->former.bytes != x->allowed.retention_bytes))
+		x->trash = trash_put_begin(p, WEIR__TRASH_REASON__TRASH_RETENTION_SHORTENED);
+}
+
+/* The records that the former limits would have kept go to the trash.  The log gets its usual
+ * config back at the end of the loan. */
+enum err discard_run_expiry(struct discard_expiry *x, struct plog *log, int32_t *n_segments)
+{
+	int64_t from, to;
+
+	if (x->trash &&
+	    !plog_retained_from(log, x->former.ms, x->former.bytes, x->bound, x->now_ms, &from) &&
+	    !plog_retained_from(log, x->allowed.retention_ms, x->allowed.retention_bytes, x->bound,
+				x->now_ms, &to))
+		trash_put_records(x->trash, log, from, to);
+	plog_set_config(log, &x->allowed);
+	return plog_retain(log, x->bound, x->now_ms, n_segments);
+}
+
+void discard_end_expiry(struct discard_expiry *x, struct partition *p, enum err e)
+{
+	const struct retention_limits *current = &p->former_retention.current;
+
+	trash_put_end(x->trash, p);
+	x->trash = NULL;
+	trash_put_update_draft(p);
+	if (!x->is_continued)
+		former_retention_note_run(p, !e && x->bound > 0 &&
+						     x->allowed.retention_ms == current->ms &&
+						     x->allowed.retention_bytes == current->bytes);
+}
+
+/* ---- the end of a log, or all of it ---------------------------------------------------------- */
+
+/* Newer metadata may have made this replica the leader, or a member of the ISR. */
+static enum err check_cut(struct discard_cut *c)
+{
+	const struct partition *p = c->change.p;
+
+	if (p->discarding.is_adoption_due || p->shard->is_stopping)
+		return ERR_CLOSED;
+	if (persist_is_busy(p))
+		return ERR_PENDING;
+	if (c->prepare)
+		c->prepare(c);
+	return decide(p, c->why) == DISCARD_REFUSE ? ERR_DENIED : ERR_OK;
+}
+
+static bool begin_cut(struct log_change *change)
+{
+	struct discard_cut *c = CONTAINER_OF(change, struct discard_cut, change);
+	struct partition *p = change->p;
+
+	c->old_start = plog_start(p->log);
+	c->old_end = plog_end(p->log);
+	if ((c->refusal = check_cut(c)))
+		return false;
+	c->routine_before_ms = find_routine_time(p, c->old_end, c->why);
+	if (decide(p, c->why) == DISCARD_TO_TRASH)
+		c->trash = trash_put_begin(p, get_trash_reason(c->why));
+	c->truncation = truncation_begin(p);
+	return true;
+}
+
+/* Neither a restart nor a follower would come to such an end. */
+static bool ends_in_gap(struct plog *log)
+{
+	int64_t end = plog_end(log);
+	struct plog_read last;
+
+	if (!plog_has_holes(log) || plog_start(log) == end ||
+	    plog_read(log, end - 1, end, 1, true, &last))
+		return false;
+	file_put(last.file);
+	return last.n == 0;
+}
+
+static enum err cut_as_ordered(struct discard_cut *c, struct plog *log)
+{
 	enum err e;
 
-	if (!discard_is_allowed(p, DISCARD_RETENTION_TIME))
-		allowed.retention_ms = -1;
-	if (!discard_is_allowed(p, DISCARD_RETENTION_SIZE))
-		allowed.retention_bytes = -1;
-	trash_shortened(p, &allowed, bound, now_ms);
-	plog_set_config(p->log, &allowed);
-	e = plog_retain(p->log, bound, now_ms, n_segments);
-	plog_set_config(p->log, &usual);
-	former_retention_note_run(p, !e && bound > 0 &&
-					     allowed.retention_ms == usual.retention_ms &&
-					     allowed.retention_bytes == usual.retention_bytes);
+	if (c->offset >= c->old_end)
+		return ERR_OK;
+	if (!c->trash || c->offset < 0)
+		return ERR_DENIED;
+	if ((e = trash_try_records(c->trash, log, c->offset, c->old_end)))
+		return e;
+	if (c->offset <= c->old_start)
+		return partition_restart(c->truncation, log, c->offset);
+	e = partition_truncate(c->truncation, log, c->offset);
+	if (e || plog_end(log) != c->offset || !ends_in_gap(log))
+		return e;
+	e = partition_truncate(c->truncation, log, c->offset - 1);
+	return e ? e : truncation_append(c->truncation, log, &c->batch);
+}
+
+enum err discard_run_cut(struct discard_cut *c, struct plog *log)
+{
+	enum err e;
+
+	if (c->kind == CUT_ORDERED)
+		return cut_as_ordered(c, log);
+	if (c->kind == CUT_END) {
+		if (c->trash)
+			trash_put_records(c->trash, log, c->offset, c->old_end);
+		return partition_truncate(c->truncation, log, c->offset);
+	}
+	trash_log_start(c->trash, log, c->old_end, c->routine_before_ms);
+	e = partition_restart(c->truncation, log, c->offset);
+	return e || !c->batch.at ? e : truncation_append(c->truncation, log, &c->batch);
+}
+
+static enum err run_cut(struct log_change *change, struct plog *log)
+{
+	struct discard_cut *c = CONTAINER_OF(change, struct discard_cut, change);
+
+	return c->work ? c->work(c, log) : discard_run_cut(c, log);
+}
+
+static enum err apply_cut(struct discard_cut *c, enum err e)
+{
+	struct partition *p = c->change.p;
+
+	trash_put_end(c->trash, p);
+	truncation_end(c->truncation, p);
+	trash_put_update_draft(p);
+	if (c->kind != CUT_WHOLE)
+		log_discard(p, c->why, i64_max(c->old_start, plog_end(p->log)), c->old_end);
+	else if (!e && !c->batch.at)
+		log_discard(p, c->why, c->old_start, c->old_end);
+	else if (!e && is_served(p))
+		e = raise_start(p, c->old_start, c->why);
 	return e;
+}
+
+static void end_cut(struct log_change *change, enum err e)
+{
+	struct discard_cut *c = CONTAINER_OF(change, struct discard_cut, change);
+
+	e = c->truncation ? apply_cut(c, e) : c->refusal;
+	change->p->discarding.is_cutting = false;
+	c->done(c, is_served(change->p) ? e : ERR_CLOSED);
+}
+
+void discard_submit_cut(struct partition *p, struct discard_cut *c)
+{
+	ASSERT(!p->discarding.is_cutting);
+	p->discarding.is_cutting = true;
+	c->refusal = ERR_CLOSED;
+	c->change = (struct log_change){ .begin = begin_cut, .work = run_cut, .end = end_cut };
+	log_change_submit(p, &c->change);
 }
 
 bool discard_is_allowed(const struct partition *p, enum discard_reason reason)

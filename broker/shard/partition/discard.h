@@ -4,12 +4,13 @@
  * the removal with its reason and carries it out.  The gate adds the evidence that holds for the
  * whole broker (agreement.h).  `make lint` rejects any other caller of the functions that remove
  * data: tests/lint/discard.txt lists them.  With the verdict DISCARD_TO_TRASH the gate first makes
- * an entry in the trash (trash.h).
+ * an entry in the trash (trash.h).  Files are changed by jobs (log_change.h).
  *
  * ERR_DENIED: the evidence is not enough, and nothing was changed. */
 #pragma once
 #include "broker/core/partition/discard_rule.h"
-#include "common/base/base.h"
+#include "broker/shard/partition/log_change.h"
+#include "broker/shard/tasks/former_retention.h"
 #include "common/wire/kerr.h"
 
 struct dirs_row;
@@ -32,18 +33,65 @@ void discard_found_replica(struct shard *, struct dirs_row *, struct uuid topic_
 /* Lets the outdated copies of an open replica (second_copy.h) expire, if it is in sync. */
 void discard_second_copies(struct partition *);
 
-/* Truncates a follower's log, so that it ends at or below `offset`. */
-must_check enum err discard_log_end(struct partition *, int64_t offset, struct discard);
-/* Empties a follower's log, which then starts at `offset`. */
-must_check enum err discard_whole_log(struct partition *, int64_t offset, struct discard);
-/* A mirror's order: the log ends at or below `offset`, also if that is below its start.  These may
- * be the records' only copies, so it fails when their entry in the trash cannot be made.
- * *was_in_gap: no batch ends at `offset`, and the log now ends one before it, for an empty one. */
-must_check enum err discard_ordered_end(struct partition *, int64_t offset, bool *was_in_gap);
-/* Raises the log start; discard_old_segments removes the segments below it. */
+/* ---- the end of a log, or all of it ---------------------------------------------------------- */
+
+enum cut_kind {
+	CUT_END, /* a follower's log then ends at or below `offset` */
+	/* The log is emptied, and starts at `offset`.  With `batch`, which begins there, the log
+	 * is empty already and starts inside it.  It then has that batch, and the same start. */
+	CUT_WHOLE,
+	/* A mirror's order: the log ends at or below `offset`, also if that is below its start.
+	 * These may be the records' only copies, so it fails when their entry in the trash cannot
+	 * be made.  If `offset` lies in a gap, `batch`, an empty one, is appended to end there. */
+	CUT_ORDERED,
+};
+
+/* In its submitter's memory.  Until it is done the replica takes no role from the metadata, and the
+ * submitter neither appends to the log nor reports its end. */
+struct discard_cut {
+	enum cut_kind kind;
+	int64_t offset;
+	struct discard why;
+	struct batch batch; /* `at` NULL: none */
+	/* When it is its turn, before the gate decides; it may renew `why`.  May be NULL. */
+	void (*prepare)(struct discard_cut *);
+	/* In the job, around discard_run_cut.  May be NULL. */
+	enum err (*work)(struct discard_cut *, struct plog *);
+	/* Nothing was changed with ERR_DENIED, with ERR_PENDING (a producer snapshot is being
+	 * written) and with ERR_CLOSED (there is newer metadata).  It is ERR_CLOSED, too, whenever
+	 * the partition was dropped or has failed. */
+	void (*done)(struct discard_cut *, enum err);
+
+	struct log_change change;    /* this and the rest are the gate's */
+	int64_t old_start, old_end;  /* of the log, when the job began */
+	int64_t routine_before_ms;
+	enum err refusal;
+	struct trash_put *trash;
+	struct truncation *truncation;
+};
+void discard_submit_cut(struct partition *, struct discard_cut *); /* one at a time */
+must_check enum err discard_run_cut(struct discard_cut *, struct plog *);
+
+/* ---- the start of a log ---------------------------------------------------------------------- */
+
+/* Raises the log start: at once, or after a job has put the records into the trash.  A leader's
+ * trim is given up if it loses the leadership before that.  Retention removes the segments. */
 must_check enum err discard_log_start(struct partition *, int64_t offset, struct discard);
-/* Removes the segments below `bound` that retention or the log start has given up. */
-must_check enum err discard_old_segments(struct partition *, int64_t bound, int32_t *n_segments);
+
+/* One plog_retain, within a change of the log. */
+struct discard_expiry {
+	int64_t bound, now_ms;
+	bool is_continued; /* only the segments below the log start go */
+
+	struct plog_config allowed; /* this and the rest are the gate's */
+	struct retention_limits former;
+	struct trash_put *trash;
+};
+/* Returns how many segments may have expired; with 0 only the end must follow. */
+int32_t discard_plan_expiry(struct discard_expiry *, struct partition *);
+void discard_begin_expiry(struct discard_expiry *, struct partition *); /* before the job */
+must_check enum err discard_run_expiry(struct discard_expiry *, struct plog *, int32_t *n_segments);
+void discard_end_expiry(struct discard_expiry *, struct partition *, enum err);
 
 /* For compaction and for the coordinators, which remove single records themselves: may they do so
  * now?  They ask before each round. */

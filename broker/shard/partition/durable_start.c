@@ -6,6 +6,7 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/space.h"
 #include "broker/shard/partition/listener.h"
+#include "broker/shard/partition/log_change.h"
 #include "broker/shard/partition/partition.h"
 #include "common/base/log.h"
 
@@ -14,6 +15,14 @@ struct marker_job {
 	struct partition *p;
 	char path[PARTITION_PATH_MAX];
 	enum err err;
+};
+
+struct marker_change {
+	struct log_change change;
+	struct env *env;
+	int64_t start;
+	bool is_admitted;
+	char path[PARTITION_PATH_MAX];
 };
 
 static void write_marker(struct partition *);
@@ -71,17 +80,23 @@ static void sync_marker(struct job *job)
 	j->err = partition_meta_sync(job->home, j->path);
 }
 
+static void end_marking(struct partition *p, enum err e)
+{
+	struct durable_start *d = &p->durable_start;
+
+	d->is_marking = false;
+	if (is_served(p))
+		note_result(p, d->marking, e);
+	if (is_served(p) && (!e || e == ERR_NOSPACE) && d->checkpointing > d->offset)
+		write_marker(p);
+}
+
 static void finish_marker(struct job *job)
 {
 	struct marker_job *j = CONTAINER_OF(job, struct marker_job, job);
-	struct partition *p = j->p;
 
-	p->durable_start.is_marking = false;
-	if (is_served(p))
-		note_result(p, p->durable_start.marking, j->err);
-	if (is_served(p) && !j->err && p->durable_start.checkpointing > p->durable_start.offset)
-		write_marker(p);
-	partition_job_back(p);
+	end_marking(j->p, j->err);
+	partition_job_back(j->p);
 	mem_free(j);
 }
 
@@ -98,20 +113,45 @@ static void submit_sync(struct partition *p, int64_t start)
 	partition_submit(p, &j->job);
 }
 
-/* The name changes on the shard, so that it cannot overtake a truncation. */
+static bool begin_put(struct log_change *c)
+{
+	struct marker_change *m = CONTAINER_OF(c, struct marker_change, change);
+
+	m->start = c->p->durable_start.marking = c->p->replica.log_start;
+	/* A clean-shutdown marker that the disk cannot remove makes a start discard this one. */
+	m->is_admitted = space_admits_append(c->p);
+	partition_path(c->p, m->path);
+	return is_served(c->p);
+}
+
+static enum err run_put(struct log_change *c, struct plog *log)
+{
+	const struct marker_change *m = CONTAINER_OF(c, struct marker_change, change);
+
+	(void)log;
+	return m->is_admitted ? start_marker_put(m->env, m->path, m->start) : ERR_NOSPACE;
+}
+
+static void end_put(struct log_change *c, enum err e)
+{
+	struct marker_change *m = CONTAINER_OF(c, struct marker_change, change);
+
+	if (e)
+		end_marking(c->p, e);
+	else
+		submit_sync(c->p, m->start);
+	mem_free(m);
+}
+
+/* As a change of the log, so that it cannot overtake a truncation. */
 static void write_marker(struct partition *p)
 {
-	char path[PARTITION_PATH_MAX];
-	int64_t start = p->replica.log_start;
-	enum err e;
+	struct marker_change *m = mem_alloc(sizeof(*m));
 
-	partition_path(p, path);
-	/* A clean-shutdown marker that the disk cannot remove makes a start discard this one. */
-	e = space_admits_append(p) ? start_marker_put(p->shard->env, path, start) : ERR_NOSPACE;
-	if (e)
-		note_result(p, start, e);
-	else
-		submit_sync(p, start);
+	m->change = (struct log_change){ .begin = begin_put, .work = run_put, .end = end_put };
+	m->env = p->shard->env;
+	p->durable_start.is_marking = true;
+	log_change_submit(p, &m->change);
 }
 
 void durable_start_end_checkpoint(struct partition *p, enum err written)

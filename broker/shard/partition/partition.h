@@ -72,6 +72,19 @@ struct durable_start { /* owned by durable_start.c; none is above the log start 
 	bool was_refused; /* a full disk has kept `offset` from being stored */
 };
 
+struct discarding {               /* the jobs of discard.h; zeroed at first */
+	struct trim *queued_trim; /* has not begun, so its offset may still rise; or NULL */
+	bool is_cutting;          /* a struct discard_cut is queued or running */
+	bool is_adoption_due;     /* metadata waits for it, or for a rebuild (partition_adopt.c) */
+	bool is_retaining, is_retention_due; /* tasks/retention.c */
+};
+
+struct rebuilding { /* of the producers; owned by partition_rebuild.c */
+	bool is_pending;
+	enum err error; /* of the last attempt; it is repeated to callers until retry_ms */
+	int64_t retry_ms;
+};
+
 struct partition {
 	struct shard *shard;
 	struct uuid topic_id;
@@ -88,6 +101,8 @@ struct partition {
 	struct former_retention former_retention;
 	struct trash_run *trash_run; /* owned: the entry that trims extend (trash_put.c), or NULL */
 	struct durable_start durable_start;
+	struct discarding discarding;
+	struct rebuilding rebuilding;
 	bool is_leaving; /* dropped, and the one that shard->leaving names */
 	int32_t n_jobs;  /* jobs that hold this partition: it stays until they are back */
 	struct topic_conf conf;
@@ -156,6 +171,7 @@ void partition_assign(struct shard *, const struct image_topic *, int32_t number
 /* Metadata: not ours any more, or the topic is gone: the directory is renamed and removed later.
  * Whoever waits is told e. */
 void partition_drop(struct partition *, enum kerr e);
+void partition_resume_adoption(struct partition *); /* after a change of its log */
 void partition_refresh_brokers(struct partition *);
 void partition_refresh_conf(struct partition *, const struct image_topic *);
 /* The settings in force here, in p->conf. */
@@ -177,10 +193,6 @@ bool partition_fail_if_lost(struct partition *);
 /* Was it only a full disk, or no descriptor for a file?  Then nothing is lost: writing goes on
  * when there is room (dirs_fill). */
 bool partition_note_full(struct partition *, enum err);
-/* Follower: cuts the log, and with it epochs, producers and high watermark. */
-must_check enum err partition_truncate(struct partition *, int64_t offset);
-/* Follower, far behind: drops everything and begins empty at `offset`. */
-must_check enum err partition_restart(struct partition *, int64_t offset);
 /* Answers whoever waits on it, stops following. */
 void partition_let_go(struct partition *, enum kerr);
 void partition_start_moved(struct partition *); /* the log's start is a new one */

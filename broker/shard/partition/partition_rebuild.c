@@ -10,43 +10,61 @@
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/partition/persist_now.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/partition/log_change.h"
 
-struct rebuild {
-	struct partition *p;
-	int64_t next; /* everything below is in the state; -1: nothing was loaded */
+#define RETRY_MS 50
+
+struct rebuild_change {
+	struct log_change change;
+	struct rebuild rebuild;
 };
 
-static enum err rebuild_producers(struct partition *);
-static enum err rebuild(struct partition *);
-static void note(void *arg, const struct batch *);
-
-enum err partition_know_producers(struct partition *p)
+static void note_batch(struct producers *producers, struct aborted *aborted, const struct batch *b,
+		       int64_t now_ms)
 {
-	enum err e = p->doubts_producers ? rebuild_producers(p) : ERR_OK;
+	struct producer_append by = producer_append_of(b, b->base_offset, now_ms);
+	struct marker m;
 
-	p->doubts_producers &= e != ERR_OK;
-	if (p->producers.copied_end > 0)
-		producers_reach(&p->producers, plog_end(p->log));
-	return e;
+	producers_reach(producers, b->base_offset);
+	if (by.id < 0)
+		return;
+	if (marker_read(b, &m)) {
+		by.is_abort = !m.is_commit;
+		by.coordinator_epoch = m.coordinator_epoch;
+	}
+	aborts_note(aborted, producers, &by);
+	producers_note(producers, &by);
 }
 
-static enum err rebuild_producers(struct partition *p)
+void partition_note(struct partition *p, const struct batch *b, int64_t now_ms)
 {
-	struct producers before = p->producers;
-	enum err e;
+	note_batch(&p->producers, &p->aborted, b, now_ms);
+}
 
-	producers_init(&p->producers, before.by_id.seed);
-	p->producers.copied_end = before.copied_end;
-	if ((e = rebuild(p))) {
-		producers_fini(&p->producers);
-		p->producers = before;
-		return e;
-	}
-	producers_cut(&before, plog_end(p->log));
-	producers_merge(&p->producers, &before);
-	producers_fini(&before);
-	producer_sync_again(p);
-	return ERR_OK;
+void partition_noted(struct partition *p, const struct producer_append *by)
+{
+	aborts_note(&p->aborted, &p->producers, by);
+	producers_note(&p->producers, by);
+}
+
+static void replay_batch(void *arg, const struct batch *b)
+{
+	struct rebuild *r = arg;
+
+	if (b->base_offset < r->next)
+		return;
+	if (r->next >= 0 && b->base_offset > r->next && !r->has_holes)
+		producers_clear(&r->producers);
+	note_batch(&r->producers, &r->aborted, b, env_wall_ms(r->env));
+	r->next = batch_last_offset(b) + 1;
+}
+
+void rebuild_begin(struct rebuild *r, const struct partition *p)
+{
+	*r = (struct rebuild){ .env = p->shard->env, .next = -1 };
+	producers_init(&r->producers, p->producers.by_id.seed);
+	r->producers.copied_end = p->producers.copied_end;
+	partition_path(p, r->dir);
 }
 
 /* Snapshots above the new end speak of records that are gone: dropped before anything is loaded.
@@ -54,56 +72,113 @@ static enum err rebuild_producers(struct partition *p)
  * missing behind the snapshot nothing is known of any producer: what is known of before would be
  * old, and a producer that goes on would be refused for ever.  What compaction took away is another
  * matter: the last sequence of each stays. */
-static enum err rebuild(struct partition *p)
+enum err rebuild_work(struct rebuild *r, struct plog *log)
 {
-	struct rebuild r = { p, -1 };
-	char dir[PARTITION_PATH_MAX];
 	struct plog_names names = { 0 };
 	enum err e;
 
-	partition_path(p, dir);
-	if (!(e = producer_file_drop_above(p->shard->env, dir, plog_end(p->log))))
-		e = plog_names_read(p->shard->env, dir, &names);
+	r->end = plog_end(log);
+	r->has_holes = plog_has_holes(log);
+	if (!(e = producer_file_drop_above(r->env, r->dir, r->end)))
+		e = plog_names_read(r->env, r->dir, &names);
 	if (!e || e == ERR_NOT_FOUND)
-		e = persist_load_producers(p->shard->env, p, dir, &names, plog_end(p->log),
-					   &r.next);
+		e = persist_load_producers(r->env, &r->producers, r->dir, &names, r->end, &r->next);
 	plog_names_free(&names);
-	if (e || (e = plog_replay(p->log, i64_max(r.next, 0), note, &r)))
+	if (e || (e = plog_replay(log, i64_max(r->next, 0), replay_batch, r)))
 		return e;
-	if (r.next >= 0 && r.next < plog_end(p->log))
-		producers_clear(&p->producers);
+	if (r->next >= 0 && r->next < r->end)
+		producers_clear(&r->producers);
+	r->is_complete = true;
 	return ERR_OK;
 }
 
-static void note(void *arg, const struct batch *b)
+static void adopt_result(struct partition *p, struct rebuild *r)
 {
-	struct rebuild *r = arg;
+	struct producers before = p->producers;
 
-	if (b->base_offset < r->next)
-		return;
-	if (r->next >= 0 && b->base_offset > r->next && !plog_has_holes(r->p->log))
-		producers_clear(&r->p->producers);
-	partition_note(r->p, b, env_wall_ms(r->p->shard->env));
-	r->next = batch_last_offset(b) + 1;
+	p->producers = r->producers;
+	producers_cut(&before, r->end);
+	producers_merge(&p->producers, &before);
+	r->producers = before;
+	if (p->producers.copied_end > 0)
+		producers_reach(&p->producers, r->end);
+	for (int32_t i = 0; i < r->aborted.n; i++)
+		aborted_add(&p->aborted, &r->aborted.v[i]);
+	producer_sync_again(p);
+	p->doubts_producers = false;
 }
 
-void partition_note(struct partition *p, const struct batch *b, int64_t now_ms)
+void rebuild_end(struct rebuild *r, struct partition *p)
 {
-	struct producer_append by = producer_append_of(b, b->base_offset, now_ms);
-	struct marker m;
+	if (r->is_complete && r->producers.copied_end == p->producers.copied_end)
+		adopt_result(p, r);
+	producers_fini(&r->producers);
+	aborted_fini(&r->aborted);
+}
 
-	producers_reach(&p->producers, b->base_offset);
-	if (by.id < 0)
-		return;
-	if (marker_read(b, &m)) {
-		by.is_abort = !m.is_commit;
-		by.coordinator_epoch = m.coordinator_epoch;
+enum err partition_rebuild_now(struct partition *p, struct plog *log)
+{
+	struct rebuild r;
+	enum err e = ERR_OK;
+
+	if (p->doubts_producers) {
+		rebuild_begin(&r, p);
+		e = rebuild_work(&r, log);
+		rebuild_end(&r, p);
 	}
-	partition_noted(p, &by);
+	if (p->producers.copied_end > 0)
+		producers_reach(&p->producers, plog_end(log));
+	return e;
 }
 
-void partition_noted(struct partition *p, const struct producer_append *by)
+/* ---- a rebuild by itself --------------------------------------------------------------------- */
+
+static bool begin_change(struct log_change *c)
 {
-	aborts_note(p, by);
-	producers_note(&p->producers, by);
+	if (c->p->doubts_producers)
+		rebuild_begin(&CONTAINER_OF(c, struct rebuild_change, change)->rebuild, c->p);
+	return c->p->doubts_producers;
+}
+
+static enum err run_change(struct log_change *c, struct plog *log)
+{
+	return rebuild_work(&CONTAINER_OF(c, struct rebuild_change, change)->rebuild, log);
+}
+
+static void end_change(struct log_change *c, enum err e)
+{
+	struct rebuild_change *r = CONTAINER_OF(c, struct rebuild_change, change);
+	struct partition *p = c->p;
+
+	p->rebuilding = (struct rebuilding){ 0 };
+	if (e != ERR_CLOSED)
+		rebuild_end(&r->rebuild, p);
+	mem_free(r);
+	if (!e || e == ERR_CLOSED || p->is_dropped)
+		return;
+	p->rebuilding.error = e;
+	p->rebuilding.retry_ms = env_mono_ms(p->shard->env) + RETRY_MS;
+	if (!partition_note_full(p, e))
+		partition_fail(p, e);
+}
+
+enum err partition_know_producers(struct partition *p)
+{
+	struct rebuild_change *r;
+
+	if (!p->doubts_producers) {
+		if (p->producers.copied_end > 0)
+			producers_reach(&p->producers, plog_end(p->log));
+		return ERR_OK;
+	}
+	if (p->rebuilding.error && env_mono_ms(p->shard->env) < p->rebuilding.retry_ms)
+		return p->rebuilding.error;
+	if (p->rebuilding.is_pending)
+		return ERR_PENDING;
+	r = mem_alloc(sizeof(*r));
+	r->change =
+		(struct log_change){ .begin = begin_change, .work = run_change, .end = end_change };
+	p->rebuilding.is_pending = true;
+	log_change_submit(p, &r->change);
+	return ERR_PENDING;
 }

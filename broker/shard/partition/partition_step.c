@@ -22,7 +22,7 @@
 #include "common/base/text.h"
 
 static void isr_changed(struct partition *);
-static void start_raised(struct partition *);
+static void follow_log_start(struct partition *, int64_t offset);
 static void become_leader(struct partition *);
 static void leave_leadership(struct partition *);
 static void high_watermark_moved(struct partition *);
@@ -40,8 +40,8 @@ void partition_step(struct partition *p, const struct replica_event *ev)
 		leave_leadership(p);
 	if (fx.isr_changed)
 		isr_changed(p);
-	if (fx.log_start_moved)
-		start_raised(p);
+	if (fx.trim_to > 0)
+		follow_log_start(p, fx.trim_to);
 	if (fx.hw_moved)
 		high_watermark_moved(p);
 	if (fx.propose_isr)
@@ -75,18 +75,12 @@ static void isr_changed(struct partition *p)
 		delayed_produce_fail(p, KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
 }
 
-/* A follower's log starts where its leader's does; epochs that ended below are forgotten. */
-static void start_raised(struct partition *p)
+static void follow_log_start(struct partition *p, int64_t offset)
 {
-	if (discard_log_start(
-		    p, p->replica.log_start,
-		    (struct discard){ DISCARD_LEADER_LOG_START, EVIDENCE_LEADER_LOG_START })) {
+	struct discard why = { DISCARD_LEADER_LOG_START, EVIDENCE_LEADER_LOG_START };
+
+	if (discard_log_start(p, offset, why))
 		partition_fail(p, ERR_IO);
-		return;
-	}
-	epoch_cache_truncate_start(&p->epochs, p->replica.log_start);
-	PARTITION_NOTIFY(range_changed, p);
-	persist_epochs(p);
 }
 
 /* From here on appends carry our epoch; parked fetches look again, as followers' questions may now

@@ -1,64 +1,134 @@
-/* partition_truncate.c - truncates a log, or moves its start, and updates what depends on it. */
+/* partition_truncate.c - see partition_truncate.h. */
+#include "broker/shard/partition/partition_truncate.h"
+
 #include "broker/log/format/producer_file.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/partition/listener.h"
-#include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/persist.h"
 #include "broker/shard/serve/read.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/dirs/space.h"
+
+struct truncation {
+	struct rebuild rebuild;
+	struct aborted aborted; /* a copy of the partition's */
+	int64_t aborts_saved;
+	bool admits_append;
+	/* The job's progress. */
+	bool has_dropped_snapshots, is_restarted;
+	int64_t end;        /* of the log after the cut; -1: there was none */
+	struct batch batch; /* appended after it; `at` NULL: none */
+	struct plog_appended appended;
+};
+
+struct truncation *truncation_begin(const struct partition *p)
+{
+	struct truncation *t = mem_alloc(sizeof(*t));
+
+	rebuild_begin(&t->rebuild, p);
+	for (int32_t i = 0; i < p->aborted.n; i++)
+		aborted_add(&t->aborted, &p->aborted.v[i]);
+	t->aborts_saved = p->aborts_saved;
+	t->admits_append = space_admits_append(p);
+	t->end = -1;
+	return t;
+}
+
+enum err partition_truncate(struct truncation *t, struct plog *log, int64_t offset)
+{
+	enum err e = plog_truncate(log, offset);
+
+	if (e)
+		return e;
+	t->end = plog_end(log);
+	t->rebuild.is_complete = false; /* a job may truncate twice */
+	if ((e = aborts_cut(t->rebuild.env, t->rebuild.dir, log, &t->aborted, &t->aborts_saved)))
+		return e;
+	e = rebuild_work(&t->rebuild, log);
+	return plog_is_shortage(e) ? ERR_OK : e; /* the log is cut, and with that right */
+}
+
+enum err partition_restart(struct truncation *t, struct plog *log, int64_t offset)
+{
+	/* A snapshot from before the gap would be taken for all that came before the log. */
+	enum err e = producer_file_drop_above(t->rebuild.env, t->rebuild.dir, -1);
+
+	if (e)
+		return e;
+	t->has_dropped_snapshots = true;
+	if ((e = plog_restart(log, offset)))
+		return e;
+	t->is_restarted = true;
+	t->end = offset;
+	t->aborts_saved = 0;
+	return ERR_OK;
+}
+
+enum err truncation_append(struct truncation *t, struct plog *log, const struct batch *b)
+{
+	struct plog_batch one = { b->at, b->at + BATCH_HEADER_BYTES, *b };
+	enum err e = t->admits_append
+			     ? plog_append(log, &one, 1, env_wall_ms(t->rebuild.env), &t->appended)
+			     : ERR_NOSPACE;
+
+	if (!e)
+		t->batch = *b;
+	return e;
+}
 
 /* The replica must hear of every change of the log's ends before anything else asks it. */
-static void ends_moved(struct partition *p)
+static void note_range(struct partition *p, int64_t end)
 {
-	partition_step(p,
-		       &(struct replica_event){ .kind = REPLICA_EV_TRUNCATED,
-						.now_ms = env_mono_ms(p->shard->env),
-						.truncated = { plog_start(p->log), plog_end(p->log),
-							       p->mirroring.is_copy } });
-	p->compacted_to = i64_min(p->compacted_to, plog_end(p->log));
+	partition_step(p, &(struct replica_event){
+				  .kind = REPLICA_EV_TRUNCATED,
+				  .now_ms = env_mono_ms(p->shard->env),
+				  .truncated = { plog_start(p->log), end, p->mirroring.is_copy } });
+	p->compacted_to = i64_min(p->compacted_to, end);
 	PARTITION_NOTIFY(range_changed, p);
 	persist_epochs(p);
 }
 
-/* Log, epochs, marks, producers: all four are functions of what is left. */
-enum err partition_truncate(struct partition *p, int64_t offset)
+static void note_append(struct partition *p, const struct truncation *t)
 {
-	enum err e = plog_truncate(p->log, offset);
-
-	if (e)
-		return e;
-	epoch_cache_truncate_end(&p->epochs, plog_end(p->log));
-	PARTITION_NOTIFY(truncated, p, plog_end(p->log));
-	ends_moved(p);
-	if ((e = aborts_cut(p, plog_end(p->log))))
-		return e;
-	p->doubts_producers = true;
-	e = partition_know_producers(p);
-	return plog_is_shortage(e) ? ERR_OK : e; /* the log is cut, and with that right */
+	if (t->appended.rolled && p->doubts_producers)
+		p->lacks_producers = true;
+	else if (t->appended.rolled)
+		persist_producers(p, t->appended.roll_offset);
+	epoch_cache_assign(&p->epochs, t->batch.leader_epoch, t->batch.base_offset);
+	partition_note(p, &t->batch, env_wall_ms(p->shard->env));
+	space_note_append(p, t->batch.size);
+	persist_epochs(p);
+	partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
+						   .now_ms = env_mono_ms(p->shard->env),
+						   .appended = { plog_end(p->log), -1, -1 } });
 }
 
-enum err partition_restart(struct partition *p, int64_t offset)
+/* A dropped partition needs its epochs and producers, too: the trash describes them. */
+void truncation_end(struct truncation *t, struct partition *p)
 {
-	char dir[PARTITION_PATH_MAX];
-	enum err e;
+	int64_t gone_from = t->is_restarted ? 0 : t->end;
 
-	/* A snapshot from before the gap would be taken for all that came before the log. */
-	partition_path(p, dir);
-	if ((e = producer_file_drop_above(p->shard->env, dir, -1)))
-		return e;
-	p->lacks_producers = true;
-	if ((e = plog_restart(p->log, offset)))
-		return e;
-	epoch_cache_truncate_end(&p->epochs, 0);
-	producers_clear(&p->producers);
-	aborted_cut(&p->aborted, 0);
-	p->aborts_saved = 0;
-	producer_sync_again(p);
-	p->doubts_producers = false;
-	PARTITION_NOTIFY(truncated, p, 0);
-	ends_moved(p);
-	return ERR_OK;
+	p->lacks_producers |= t->has_dropped_snapshots;
+	if (t->end >= 0) {
+		epoch_cache_truncate_end(&p->epochs, gone_from);
+		aborted_cut(&p->aborted, gone_from);
+		p->aborts_saved = t->aborts_saved;
+		p->doubts_producers = !t->is_restarted;
+	}
+	if (t->is_restarted) {
+		producers_clear(&p->producers);
+		producer_sync_again(p);
+	}
+	rebuild_end(&t->rebuild, p);
+	if (t->end >= 0 && p->state == PARTITION_OPEN && !p->is_dropped) {
+		PARTITION_NOTIFY(truncated, p, gone_from);
+		note_range(p, t->end);
+		if (t->batch.at)
+			note_append(p, t);
+	}
+	aborted_fini(&t->aborted);
+	mem_free(t);
 }
 
 void partition_start_moved(struct partition *p)
@@ -67,7 +137,7 @@ void partition_start_moved(struct partition *p)
 		return;
 	epoch_cache_truncate_start(&p->epochs, plog_start(p->log));
 	aborts_raise_start(p, plog_start(p->log));
-	ends_moved(p);
+	note_range(p, plog_end(p->log));
 	read_wake(p, READ_MOVED); /* followers' fetches pass over what does not stir */
 	if (partition_is_leader(p) && !list_empty(&p->watches))
 		shard_note_hw(p->shard, &p->hw_lagging);

@@ -74,7 +74,7 @@ enum err partition_write_own_batch(struct partition *p, uint8_t *at, size_t n, i
 	return partition_write_new(p, &b, 1);
 }
 
-enum err partition_write_empty_batch(struct partition *p, int64_t offset)
+void partition_make_empty_batch(uint8_t at[BATCH_HEADER_BYTES])
 {
 	struct batch empty = { .magic = 2,
 			       .base_timestamp_ms = -1,
@@ -82,8 +82,15 @@ enum err partition_write_empty_batch(struct partition *p, int64_t offset)
 			       .producer_id = -1,
 			       .producer_epoch = -1,
 			       .base_sequence = -1 };
-	uint8_t at[BATCH_HEADER_BYTES] = { 0 };
 
+	memset(at, 0, BATCH_HEADER_BYTES);
 	batch_seal(at, &empty, at, 0);
+}
+
+enum err partition_write_empty_batch(struct partition *p, int64_t offset)
+{
+	uint8_t at[BATCH_HEADER_BYTES];
+
+	partition_make_empty_batch(at);
 	return partition_write_own_batch(p, at, sizeof(at), offset);
 }

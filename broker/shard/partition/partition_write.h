@@ -17,3 +17,4 @@ must_check enum err partition_write_own_batch(struct partition *, uint8_t *at, s
 					      int64_t offset);
 /* A log can end only behind a batch: this one is like those that compaction has emptied. */
 must_check enum err partition_write_empty_batch(struct partition *, int64_t offset);
+void partition_make_empty_batch(uint8_t at[BATCH_HEADER_BYTES]); /* without offset and epoch */

@@ -4,6 +4,7 @@
 
 #include "broker/log/format/epoch_file.h"
 #include "broker/shard/partition/aborts.h"
+#include "broker/shard/partition/log_change.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/persist_now.h"
 #include "broker/shard/base/shard.h"
@@ -102,14 +103,24 @@ int64_t persist_recovery_point(const struct partition *p)
 
 /* ---- producers ------------------------------------------------------------------------------- */
 
+/* A job that has the log may write the same files. */
+static void submit_save(struct mail *mail)
+{
+	struct producers_job *j = CONTAINER_OF(mail, struct producers_job, job.mail);
+
+	mail->fn = submit_save;
+	if (log_change_defer(j->p, mail))
+		return;
+	j->copy->aborts = aborts_unsaved(j->p, j->copy->offset, &j->copy->n_aborts);
+	partition_submit(j->p, &j->job);
+}
+
 static void begin_save(struct partition *p)
 {
 	struct producers_job *j = LIST_FIRST(&p->saves, struct producers_job, node);
 
-	if (!j)
-		return;
-	j->copy->aborts = aborts_unsaved(p, j->copy->offset, &j->copy->n_aborts);
-	partition_submit(p, &j->job);
+	if (j)
+		submit_save(&j->job.mail);
 }
 
 /* One after the other: two may write the same .txnindex, and the later one has more rows. */

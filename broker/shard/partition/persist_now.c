@@ -41,12 +41,10 @@ enum err persist_epochs_now(struct partition *p)
 enum err persist_producers_now(struct partition *p)
 {
 	char dir[PARTITION_PATH_MAX];
-	enum err e;
+	enum err e = partition_rebuild_now(p, p->log);
 
 	partition_path(p, dir);
-	e = persist_producers_beside(p, p->log, dir);
-	p->lacks_producers &= e != ERR_OK;
-	return e;
+	return e ? e : persist_producers_beside(p, p->log, dir);
 }
 
 enum err persist_producers_beside(struct partition *p, const struct plog *copy, const char *dir)
@@ -68,7 +66,7 @@ enum err persist_producers_unsynced(struct partition *p)
 {
 	struct env *env = p->shard->env;
 	struct producers_copy *c;
-	enum err e = partition_know_producers(p);
+	enum err e = partition_rebuild_now(p, p->log);
 
 	if (e)
 		return e;
@@ -125,17 +123,17 @@ enum err persist_load_epochs(struct env *env, struct partition *p, const char *d
 	return e == ERR_CORRUPT ? ERR_OK : e;
 }
 
-enum err persist_load_producers(struct env *env, struct partition *p, const char *dir,
+enum err persist_load_producers(struct env *env, struct producers *producers, const char *dir,
 				struct plog_names *names, int64_t upto, int64_t *at)
 {
 	struct producer_row *v = NULL;
 	int32_t n = 0;
 	enum err e = producer_file_newest(env, dir, names, upto, &v, &n, at);
 
-	producers_clear(&p->producers);
+	producers_clear(producers);
 	if (!e) {
-		producer_rows_load(&p->producers, v, n);
-		p->producers.is_past_copy = *at > p->producers.copied_end;
+		producer_rows_load(producers, v, n);
+		producers->is_past_copy = *at > producers->copied_end;
 	}
 	mem_free(v);
 	return e;

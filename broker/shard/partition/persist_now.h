@@ -29,5 +29,5 @@ must_check enum err persist_producers_beside(struct partition *, const struct pl
 /* A corrupt epoch file counts as empty. */
 must_check enum err persist_load_epochs(struct env *, struct partition *, const char *dir);
 /* Producers become the newest snapshot at or below `upto`; *at is its offset, -1: none. */
-must_check enum err persist_load_producers(struct env *, struct partition *, const char *dir,
+must_check enum err persist_load_producers(struct env *, struct producers *, const char *dir,
 					   struct plog_names *, int64_t upto, int64_t *at);

@@ -5,6 +5,7 @@
  *     GO_ON      the next request asks from the new log end
  *     REST       out of the session until its backoff is over
  *     WAIT       the same, until the throttle has room (KIP-73)
+ *     CUT        the same, until a job has truncated the log
  *     ASK_RANGE  send_range: ListOffsets for the leader's end and start -> follow_fit_range
  *     GIVE_UP    fenced: until the metadata gives another epoch
  *
@@ -306,6 +307,10 @@ static void take_verdict(struct follow *f, struct partition *p, enum follow_verd
 		p->follow.retry_ms = INT64_MAX;
 		p->follow.state = FOLLOW_BACKOFF;
 		break;
+	case FOLLOW_CUT:
+		p->follow.retry_ms = INT64_MAX;
+		p->follow.state = FOLLOW_BACKOFF;
+		break;
 	case FOLLOW_WAIT:
 		p->follow.retry_ms = env_mono_ms(f->shard->env) + i64_max(1, throttled_ms(p));
 		p->follow.state = FOLLOW_BACKOFF;
@@ -315,6 +320,20 @@ static void take_verdict(struct follow *f, struct partition *p, enum follow_verd
 	}
 	f->has_resting |= p->follow.state == FOLLOW_BACKOFF;
 	follow_leave_session(f, p);
+}
+
+void follow_end_cut(struct partition *p, enum follow_verdict v)
+{
+	struct follow *f = p->follow.at;
+
+	if (!f)
+		return;
+	p->follow.state = FOLLOW_FETCHING;
+	p->follow.is_urgent = true;
+	take_verdict(f, p, v);
+	follow_ask_more(f);
+	if (v != FOLLOW_GO_ON)
+		set_timer(f);
 }
 
 /* ---- out of range: where does the leader's log end, where does it begin ---------------------- */

@@ -10,7 +10,6 @@
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/replication/follow.h"
 #include "broker/shard/partition/partition_write.h"
-#include "broker/shard/partition/persist.h"
 #include "broker/shard/replication/reconcile.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/space.h"
@@ -23,6 +22,12 @@ struct piece { /* batches to be written by one writev */
 	int64_t next; /* offset after the last of them */
 };
 
+struct follower_cut {
+	struct discard_cut cut;
+	int64_t high_watermark, leader_high_watermark;
+	uint8_t batch[];
+};
+
 static bool is_throttled(const struct partition *, int64_t bytes);
 static bool is_paced(struct partition *, const struct fetch_response_partition *, int64_t from);
 static enum follow_verdict refused(struct partition *, int16_t code);
@@ -31,7 +36,8 @@ static enum follow_verdict truncate_log(struct partition *,
 static enum follow_verdict fetch_anew(struct partition *, const struct fetch_response_partition *);
 static enum err append_all(struct partition *, const struct fetch_response_partition *,
 			   bool *is_refused);
-static enum follow_verdict judge_discard(struct partition *, enum err, int64_t end);
+static enum follow_verdict restart_log(struct partition *, int64_t offset, struct discard,
+				       const struct batch *first);
 static bool accept_holes(struct partition *, const struct fetch_response_partition *);
 static bool take_batch(struct partition *, struct piece *, const struct batch *);
 static enum err write_piece(struct partition *, struct piece *);
@@ -63,11 +69,8 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 		return refused(p, r->error_code);
 	if (r->diverging_epoch.end_offset >= 0 || r->diverging_epoch.epoch >= 0)
 		return truncate_log(p, r);
-	if (has_uncompared_tail(p, r) && persist_is_busy(p))
-		return FOLLOW_REST;
 	if (has_uncompared_tail(p, r))
-		return judge_discard(p, discard_whole_log(p, r->log_start_offset, behind_leader),
-				     r->log_start_offset);
+		return restart_log(p, r->log_start_offset, behind_leader, NULL);
 	p->reconcile.checkpointed_high_watermark = 0;
 	if (r->tombstones_removed_to > p->reconcile.tombstones_removed_to) {
 		if (reconcile_missed_tombstones(p, r->tombstones_removed_to))
@@ -86,6 +89,8 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 		partition_fail(p, e);
 		return FOLLOW_DEAD;
 	}
+	if (p->discarding.is_cutting) /* by take_batch */
+		return FOLLOW_CUT;
 	producer_sync_take(p, r->producers);
 	partition_step(p,
 		       &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
@@ -139,43 +144,87 @@ static enum follow_verdict refused(struct partition *p, int16_t code)
 	return FOLLOW_REST;
 }
 
-/* What follows from an attempt to truncate or empty the log, which ended at `end` before.  A second
- * fetch may be in flight for the old end; a compacted log would append that behind a gap. */
-static enum follow_verdict judge_discard(struct partition *p, enum err e, int64_t end)
+/* A second fetch may be in flight for the old end; a compacted log would append its records behind
+ * a gap. */
+static enum follow_verdict judge_cut(struct partition *p, const struct discard_cut *c, enum err e)
 {
 	follow_drop_responses(p);
 	reconcile_end_offer(p);
-	if (!e)
+	if (!e || e == ERR_CLOSED)
 		return FOLLOW_GO_ON;
-	if (plog_end(p->log) == end && !plog_failed(p->log) && partition_note_full(p, e))
-		return FOLLOW_REST; /* nothing was changed */
+	if (e == ERR_DENIED)
+		return FOLLOW_REST;
+	if ((plog_end(p->log) == c->old_end || c->batch.at) && !plog_failed(p->log) &&
+	    partition_note_full(p, e))
+		return FOLLOW_REST; /* nothing was changed, or the log is still empty */
 	partition_fail(p, e);
 	return FOLLOW_DEAD;
+}
+
+static void end_cut(struct discard_cut *c, enum err e)
+{
+	struct partition *p = c->change.p;
+
+	if (!e && c->batch.at)
+		counts_add(&p->shard->counts, p->counts, COUNT_COPIED_IN, c->batch.size);
+	follow_end_cut(p, judge_cut(p, c, e));
+	mem_free(CONTAINER_OF(c, struct follower_cut, cut));
+}
+
+static enum follow_verdict restart_log(struct partition *p, int64_t offset, struct discard why,
+				       const struct batch *first)
+{
+	struct follower_cut *f = mem_alloc(sizeof(*f) + (first ? (size_t)first->size : 0));
+
+	f->cut = (struct discard_cut){
+		.kind = CUT_WHOLE, .offset = offset, .why = why, .done = end_cut
+	};
+	if (first) {
+		f->cut.batch = *first;
+		f->cut.batch.at = memcpy(f->batch, first->at, (size_t)first->size);
+	}
+	discard_submit_cut(p, &f->cut);
+	return FOLLOW_CUT;
+}
+
+static void gather_evidence(struct discard_cut *c)
+{
+	c->why = reconcile_truncation(c->change.p, c->offset);
+}
+
+static void end_truncation(struct discard_cut *c, enum err e)
+{
+	const struct follower_cut *f = CONTAINER_OF(c, struct follower_cut, cut);
+	struct partition *p = c->change.p;
+
+	if (e == ERR_DENIED)
+		reconcile_report_refusal(p, c->offset, f->leader_high_watermark);
+	if (!e && c->offset < f->high_watermark)
+		log_warn("follow", "truncating below the high watermark",
+			 F_Z("partition", p->dir_name), F_I64("high_watermark", f->high_watermark),
+			 F_I64("to", c->offset));
+	if (!e) {
+		MARK(follower_truncates);
+		log_info("follow", "truncate", F_Z("partition", p->dir_name),
+			 F_I64("from", c->old_end), F_I64("to", c->offset),
+			 F_I64("leader", p->replica.leader),
+			 F_I64("leader_epoch", p->replica.leader_epoch));
+	}
+	end_cut(c, e);
 }
 
 static enum follow_verdict truncate_at(struct partition *p, int64_t to,
 				       int64_t leader_high_watermark)
 {
-	int64_t end = plog_end(p->log), committed = p->replica.high_watermark;
-	enum err e;
+	struct follower_cut *f = mem_alloc(sizeof(*f));
 
-	if (persist_is_busy(p))
-		return FOLLOW_REST;
-	e = discard_log_end(p, to, reconcile_truncation(p, to));
-	if (e == ERR_DENIED) {
-		reconcile_report_refusal(p, to, leader_high_watermark);
-		return FOLLOW_REST;
-	}
-	MARK(follower_truncates);
-	if (!e && to < committed)
-		log_warn("follow", "truncating below the high watermark",
-			 F_Z("partition", p->dir_name), F_I64("high_watermark", committed),
-			 F_I64("to", to));
-	if (!e)
-		log_info("follow", "truncate", F_Z("partition", p->dir_name), F_I64("from", end),
-			 F_I64("to", to), F_I64("leader", p->replica.leader),
-			 F_I64("leader_epoch", p->replica.leader_epoch));
-	return judge_discard(p, e, end);
+	f->cut = (struct discard_cut){
+		.kind = CUT_END, .offset = to, .prepare = gather_evidence, .done = end_truncation
+	};
+	f->high_watermark = p->replica.high_watermark;
+	f->leader_high_watermark = leader_high_watermark;
+	discard_submit_cut(p, &f->cut);
+	return FOLLOW_CUT;
 }
 
 static enum follow_verdict truncate_log(struct partition *p,
@@ -200,12 +249,9 @@ static enum follow_verdict truncate_log(struct partition *p,
 static enum follow_verdict fetch_anew(struct partition *p, const struct fetch_response_partition *r)
 {
 	struct discard why = { DISCARD_MISSED_TOMBSTONES, EVIDENCE_COMMITTED_COPY };
-	int64_t end = plog_end(p->log);
 
-	if (persist_is_busy(p))
-		return FOLLOW_REST;
 	MARK(follower_missed_tombstones);
-	return judge_discard(p, discard_whole_log(p, r->log_start_offset, why), end);
+	return restart_log(p, r->log_start_offset, why, NULL);
 }
 
 /* A partial batch at the end is cut off by the leader's byte limit: it comes again. */
@@ -234,7 +280,6 @@ static enum err append_all(struct partition *p, const struct fetch_response_part
 		if (piece.n == WRITE_GROUP_BATCHES && (e = write_piece(p, &piece)))
 			return e;
 	}
-	/* take_batch may have failed half way through a restart of the log. */
 	return plog_failed(p->log) ? ERR_IO : write_piece(p, &piece);
 }
 
@@ -268,15 +313,16 @@ static bool take_batch(struct partition *p, struct piece *piece, const struct ba
 		bool straddles = piece->n == 0 && plog_start(p->log) == plog_end(p->log) &&
 				 b->base_offset < piece->next &&
 				 batch_last_offset(b) >= piece->next;
-		if (!straddles || persist_is_busy(p) ||
-		    discard_whole_log(p, b->base_offset, behind_leader)) {
+		if (straddles) {
+			(void)restart_log(p, b->base_offset, behind_leader, b);
+		} else {
 			MARK(gap_in_what_the_leader_sent);
 			log_warn("follow", "a batch from the leader does not continue the log",
 				 F_Z("partition", p->dir_name),
 				 F_I64("base_offset", b->base_offset),
 				 F_I64("log_end", piece->next));
-			return false;
 		}
+		return false;
 	}
 	piece->v[piece->n++] = (struct plog_batch){ b->at, b->at + BATCH_HEADER_BYTES, *b };
 	piece->next = batch_last_offset(b) + 1;
@@ -303,8 +349,6 @@ enum follow_verdict follow_fit_range(struct partition *p, int64_t leader_start, 
 
 	if (leader_end < end)
 		return truncate_at(p, leader_end, leader_start < leader_end ? leader_end + 1 : 0);
-	if (persist_is_busy(p))
-		return FOLLOW_REST;
 	if (leader_start <= end)
 		return FOLLOW_GO_ON;
 	/* A new replica of a partition whose oldest records are deleted always begins so. */
@@ -313,5 +357,5 @@ enum follow_verdict follow_fit_range(struct partition *p, int64_t leader_start, 
 		    F_Z("partition", p->dir_name), F_I64("log_end", end),
 		    F_I64("leader_start", leader_start));
 	MARK(follower_begins_at_the_leaders_start);
-	return judge_discard(p, discard_whole_log(p, leader_start, behind_leader), end);
+	return restart_log(p, leader_start, behind_leader, NULL);
 }

@@ -7,6 +7,7 @@ enum follow_verdict {
 	FOLLOW_GO_ON,     /* fetch again from the log end */
 	FOLLOW_REST,      /* refused: after replica.fetch.backoff.ms */
 	FOLLOW_WAIT,      /* throttled: when follower.replication.throttled.rate allows */
+	FOLLOW_CUT,       /* a job truncates the log: until follow_end_cut */
 	FOLLOW_ASK_RANGE, /* our offset is outside the leader's log */
 	FOLLOW_GIVE_UP,   /* fenced in our own epoch: wait for metadata */
 	FOLLOW_DEAD,      /* the log failed: the partition is offline */
@@ -14,3 +15,4 @@ enum follow_verdict {
 enum follow_verdict follow_apply(struct partition *, const struct fetch_response_partition *);
 /* The leader's log start and end, after FOLLOW_ASK_RANGE. */
 enum follow_verdict follow_fit_range(struct partition *, int64_t leader_start, int64_t leader_end);
+void follow_end_cut(struct partition *, enum follow_verdict); /* follow.c */

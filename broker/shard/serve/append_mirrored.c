@@ -8,10 +8,8 @@
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/dirs/space.h"
 #include "broker/shard/partition/discard.h"
-#include "broker/shard/partition/flushing.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/partition_write.h"
-#include "broker/shard/partition/persist.h"
 #include "common/base/log.h"
 #include "common/meta/restoring.h"
 #include "common/wire/marker.h"
@@ -57,7 +55,7 @@ enum mirrored_result mirrored_check_room(struct partition *p)
 {
 	if (partition_fail_if_lost(p))
 		return MIRRORED_OFFLINE;
-	if (!admits_records(p))
+	if (!admits_records(p) || p->discarding.is_cutting)
 		return MIRRORED_BUSY;
 	if (dirs_is_full(p->shard->broker->dirs, p->dir) || replica_needs_full(&p->replica))
 		return MIRRORED_FULL;
@@ -106,26 +104,34 @@ static enum err abort_open(struct partition *p, int64_t limit)
 
 /* ---- the source's batches -------------------------------------------------------------------- */
 
-static enum err restart_empty_log(struct partition *p, int64_t offset)
+static void end_restart(struct discard_cut *c, enum err e)
 {
-	enum err e = discard_whole_log(p, offset, below_source);
+	struct partition *p = c->change.p;
 
-	if (!e)
-		flushing_tell(p);
-	return e;
+	if (!e) {
+		counts_add(&p->shard->counts, p->counts, COUNT_BYTES_IN, c->batch.size);
+		counts_add(&p->shard->counts, p->counts, COUNT_RECORDS_IN, c->batch.n_records);
+	} else if (e != ERR_CLOSED) {
+		(void)judge_error(p, e);
+	}
+	mem_free(c);
 }
 
-/* The source's log starts inside this group's first batch, and so does the copy. */
-static enum err write_straddling(struct partition *p, const struct group *g)
+/* With `first`: the source's log starts inside that batch, and so does the copy. */
+static enum mirrored_result restart_empty_log(struct partition *p, int64_t offset,
+					      const struct batch *first)
 {
-	struct discard why = { DISCARD_SOURCE_LOG_START, EVIDENCE_UNCOMMITTED };
-	int64_t start = plog_start(p->log);
-	enum err e;
+	struct discard_cut *c = mem_alloc(sizeof(*c) + (first ? (size_t)first->size : 0));
 
-	if ((e = restart_empty_log(p, g->v[0].view.base_offset)) ||
-	    (e = partition_write_new(p, g->v, g->n)))
-		return e;
-	return discard_log_start(p, start, why);
+	*c = (struct discard_cut){
+		.kind = CUT_WHOLE, .offset = offset, .why = below_source, .done = end_restart
+	};
+	if (first) {
+		c->batch = *first;
+		c->batch.at = memcpy(c + 1, first->at, (size_t)first->size);
+	}
+	discard_submit_cut(p, c);
+	return MIRRORED_BUSY;
 }
 
 static enum mirrored_result write_group(struct partition *p, const struct group *g,
@@ -134,10 +140,10 @@ static enum mirrored_result write_group(struct partition *p, const struct group 
 	int64_t end = plog_end(p->log), first = g->v[0].view.base_offset;
 	enum err e = end < p->copy.skipped_to ? abort_open(p, first) : ERR_OK;
 
-	if (first < end && persist_is_busy(p))
-		return MIRRORED_BUSY;
+	if (!e && first < end)
+		return restart_empty_log(p, first, &g->v[0].view);
 	if (!e)
-		e = first < end ? write_straddling(p, g) : partition_write_new(p, g->v, g->n);
+		e = partition_write_new(p, g->v, g->n);
 	if (e)
 		return judge_error(p, e);
 	copy_window_add(&p->copy.window, p->replica.high_watermark, end, g->bytes);
@@ -218,8 +224,7 @@ enum mirrored_result mirrored_skip_to(struct partition *p, int64_t source_log_st
 	if (source_log_start > INT64_MAX - INT32_MAX)
 		return MIRRORED_INVALID;
 	if (is_log_empty(p))
-		return persist_is_busy(p) ? MIRRORED_BUSY
-					  : judge_error(p, restart_empty_log(p, source_log_start));
+		return restart_empty_log(p, source_log_start, NULL);
 	if (source_end != source_log_start) {
 		p->copy.skipped_to = source_log_start;
 		return MIRRORED_OK;
@@ -237,7 +242,7 @@ enum mirrored_result mirrored_trim(struct partition *p, int64_t source_log_start
 
 	if (partition_fail_if_lost(p))
 		return MIRRORED_OFFLINE;
-	if (!partition_is_leader(p) || !p->mirroring.is_copy)
+	if (!partition_is_leader(p) || !p->mirroring.is_copy || p->discarding.is_cutting)
 		return MIRRORED_BUSY;
 	if (committed > p->replica.log_start)
 		result = judge_error(p, discard_log_start(p, committed, below_source));
@@ -287,7 +292,7 @@ bool mirrored_is_settled(const struct partition *p)
 	const struct replica *r = &p->replica;
 
 	if (!partition_is_leader(p) || r->high_watermark < r->log_end || p->doubts_producers ||
-	    producers_first_open(&p->producers) >= 0)
+	    p->discarding.is_cutting || producers_first_open(&p->producers) >= 0)
 		return false;
 	/* Below min.insync.replicas, an eligible replica with a longer log may yet be elected. */
 	if (!replica_has_enough(r))

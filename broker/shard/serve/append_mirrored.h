@@ -8,8 +8,8 @@ struct partition;
 
 enum mirrored_result {
 	MIRRORED_OK,
-	/* Too few in-sync replicas, too much is uncommitted, or the topic's state admits no more
-	 * records: retry. */
+	/* Too few in-sync replicas, too much is uncommitted, a job restarts the log, or the
+	 * topic's state admits no more records: retry. */
 	MIRRORED_BUSY,
 	MIRRORED_FULL,        /* this disk or a required follower's: retry */
 	MIRRORED_NEEDS_EPOCH, /* the controller must first raise the leader epoch above `epoch` */
@@ -32,8 +32,9 @@ void mirrored_append(struct partition *, struct str records, struct mirrored_app
 /* MIRRORED_OK if an append would be admitted now; a fetcher need not fetch otherwise. */
 enum mirrored_result mirrored_check_room(struct partition *);
 /* The source's log starts behind the position, which moves there.  An empty log then starts there
- * too.  Any other log keeps its records, and transactions that are open before the gap are aborted
- * in it.  `source_end` is the source's high watermark, or -1. */
+ * too, after a job, and the result is MIRRORED_BUSY.  Any other log keeps its records, and
+ * transactions that are open before the gap are aborted in it.  `source_end` is the source's high
+ * watermark, or -1. */
 enum mirrored_result mirrored_skip_to(struct partition *, int64_t source_log_start,
 				      int64_t source_end);
 /* Follows the source's log start, through the trash.  MIRRORED_BUSY: some of those records are not

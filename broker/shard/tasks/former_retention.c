@@ -12,6 +12,15 @@
 #define FILE_NAME "retention-limits"
 #define FILE_BYTES_MAX 64
 
+struct save_job {
+	struct job job;
+	struct partition *p;
+	struct retention_limits limits;
+	int dir;
+	enum err err;
+	char path[];
+};
+
 static int64_t longer_limit(int64_t a, int64_t b)
 {
 	return a < 0 || b < 0 ? -1 : i64_max(a, b);
@@ -40,7 +49,7 @@ void former_retention_note(struct partition *p)
 	extend_limits(&f->limits, current);
 }
 
-static void load_limits(struct partition *p, const char *dir)
+enum err former_retention_load(struct partition *p, const char *dir)
 {
 	struct former_retention *f = &p->former_retention;
 	struct retention_limits found;
@@ -48,44 +57,88 @@ static void load_limits(struct partition *p, const char *dir)
 	char *text;
 	enum err e = small_file_read(p->shard->env, dir, FILE_NAME, FILE_BYTES_MAX, &text, &rest.n);
 
-	f->is_loaded = e != ERR_NOFILES;
-	f->saved_dir = -1;
 	rest.at = text;
 	if (!e && small_file_line(&rest, &ms) && small_file_line(&rest, &bytes) &&
 	    !parse_i64(ms, &found.ms) && !parse_i64(bytes, &found.bytes)) {
 		extend_limits(&f->limits, found);
 		f->saved = found;
 		f->saved_dir = p->dir;
+		f->has_file = true;
 	}
 	mem_free(text);
+	return e == ERR_NOFILES ? e : ERR_OK;
 }
 
-static bool is_saved(const struct partition *p)
+static bool needs_save(const struct partition *p)
 {
 	const struct former_retention *f = &p->former_retention;
 
-	return f->is_loaded && f->saved_dir == p->dir && are_equal(f->saved, f->limits);
+	if (f->is_saving ||
+	    (f->has_file && f->saved_dir == p->dir && are_equal(f->saved, f->limits)))
+		return false;
+	return plog_end(p->log) > 0 && !atomic_load(&p->shard->broker->dirs->v[p->dir].is_full);
+}
+
+static enum err write_limits(struct env *env, const char *dir, struct retention_limits limits)
+{
+	char buf[FILE_BYTES_MAX];
+	struct text t;
+
+	text_init(&t, buf, sizeof(buf));
+	text_printf(&t, "%lld\n%lld\n", (long long)limits.ms, (long long)limits.bytes);
+	return small_file_put(env, dir, FILE_NAME, t.at, t.n);
+}
+
+static void run_save(struct job *job)
+{
+	struct save_job *j = CONTAINER_OF(job, struct save_job, job);
+
+	j->err = write_limits(job->home, j->path, j->limits);
+}
+
+static void end_save(struct job *job)
+{
+	struct save_job *j = CONTAINER_OF(job, struct save_job, job);
+	struct former_retention *f = &j->p->former_retention;
+
+	f->is_saving = false;
+	/* Any other failure was logged, and is not retried every second. */
+	if (j->err != ERR_NOFILES) {
+		f->saved = j->limits;
+		f->saved_dir = j->dir;
+		f->has_file = true;
+	}
+	partition_job_back(j->p);
+	mem_free(j);
 }
 
 void former_retention_persist(struct partition *p)
 {
-	struct former_retention *f = &p->former_retention;
-	char dir[PARTITION_PATH_MAX], buf[FILE_BYTES_MAX];
-	struct text t;
+	char path[PARTITION_PATH_MAX];
+	struct save_job *j;
 
-	if (is_saved(p) || plog_end(p->log) == 0)
+	if (!needs_save(p))
 		return;
-	partition_path(p, dir);
-	if (!f->is_loaded)
-		load_limits(p, dir);
-	if (!f->is_loaded || is_saved(p) || atomic_load(&p->shard->broker->dirs->v[p->dir].is_full))
+	partition_path(p, path);
+	j = mem_alloc(sizeof(*j) + strlen(path) + 1);
+	j->job = (struct job){ .work = run_save, .done = end_save };
+	j->p = p;
+	j->limits = p->former_retention.limits;
+	j->dir = p->dir;
+	memcpy(j->path, path, strlen(path) + 1);
+	p->former_retention.is_saving = true;
+	p->n_jobs++;
+	partition_submit(p, &j->job);
+}
+
+void former_retention_persist_now(struct partition *p)
+{
+	char path[PARTITION_PATH_MAX];
+
+	if (!needs_save(p))
 		return;
-	text_init(&t, buf, sizeof(buf));
-	text_printf(&t, "%lld\n%lld\n", (long long)f->limits.ms, (long long)f->limits.bytes);
-	if (small_file_put(p->shard->env, dir, FILE_NAME, t.at, t.n) == ERR_NOFILES)
-		return;
-	f->saved = f->limits; /* any other failure was logged, and is not retried every second */
-	f->saved_dir = p->dir;
+	partition_path(p, path);
+	(void)write_limits(p->shard->env, path, p->former_retention.limits);
 }
 
 void former_retention_note_run(struct partition *p, bool is_complete)

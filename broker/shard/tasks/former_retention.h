@@ -16,13 +16,16 @@ struct former_retention {
 	struct retention_limits saved;  /* in the file */
 	int64_t applied_ms;             /* monotonic; 0: the current ones were not applied yet */
 	int saved_dir;                  /* a move to another log directory leaves the file behind */
-	bool is_loaded;
+	bool has_file, is_saving;
 };
 
 struct partition;
 /* After p->conf has changed; touches no file. */
 void former_retention_note(struct partition *);
-/* Reads the file once, and writes it after a change; does nothing for an empty log. */
+/* In the job that opens the log in `dir`.  Fails only for lack of descriptors. */
+must_check enum err former_retention_load(struct partition *, const char *dir);
+/* A job writes the file after a change; an empty log gets none. */
 void former_retention_persist(struct partition *);
+void former_retention_persist_now(struct partition *); /* blocks; when the log is closed */
 /* Retention has run, with all of the current limits or not. */
 void former_retention_note_run(struct partition *, bool is_complete);

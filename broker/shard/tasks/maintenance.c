@@ -73,7 +73,7 @@ static void care(struct partition *p, void *arg)
 	const struct shard *s = p->shard;
 
 	(void)arg;
-	if (p->state == PARTITION_OPEN && copy_state_has_order(p))
+	if (p->state == PARTITION_OPEN && copy_state_has_order(p) && !p->discarding.is_cutting)
 		partition_assign(p->shard, image_topic_by_id(s->image, p->topic_id), p->number);
 	if (p->state != PARTITION_OPEN)
 		return;

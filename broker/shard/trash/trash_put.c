@@ -29,6 +29,18 @@ struct trash_run {
 	char path[];
 };
 
+struct trash_put {
+	struct broker *broker;
+	struct env *env;
+	const char *name; /* of the partition */
+	int dir;
+	int32_t leader_epoch;
+	int64_t segment_bytes, now_ms;
+	struct trash_draft *draft; /* NULL: the trash is off, or short of space */
+	bool is_on;
+	struct trash_run *run; /* the partition's, until the end */
+};
+
 /* 0: no entry is made. */
 static int64_t keep_ms_of(const struct shard *s, int dir, const struct image_topic *t)
 {
@@ -79,8 +91,8 @@ static void describe_topic(struct arena *mem, Weir__TrashEntry *e, const struct 
 }
 
 /* `e` has reason, topic id, offsets and epoch; `name` is that of the replica's directory. */
-static struct trash_draft *make_draft(struct shard *s, int dir, struct str name,
-				      const struct image_topic *t, Weir__TrashEntry e)
+static struct trash_draft *describe_entry(struct shard *s, int dir, struct str name,
+					  const struct image_topic *t, Weir__TrashEntry e)
 {
 	char directory[LOGDIR_NAME_MAX];
 	struct trash_draft *d;
@@ -90,7 +102,6 @@ static struct trash_draft *make_draft(struct shard *s, int dir, struct str name,
 	if ((e.keep_ms = keep_ms_of(s, dir, t)) == 0 || !logdir_parse(name, &topic, &e.partition))
 		return NULL;
 	d = mem_alloc(sizeof(*d));
-	d->trash = s->broker->trash;
 	d->unique = prng_uuid(&s->env->prng);
 	arena_init(&mem, SIZE_MAX);
 	if (e.reason != WEIR__TRASH_REASON__TRASH_TOPIC_DELETED)
@@ -104,8 +115,40 @@ static struct trash_draft *make_draft(struct shard *s, int dir, struct str name,
 	d->entry = trash_manifest_clone(&e);
 	ASSERT(d->entry);
 	arena_fini(&mem);
-	trash_begin_change(d->trash);
 	return d;
+}
+
+static struct trash_draft *make_draft(struct shard *s, int dir, struct str name,
+				      const struct image_topic *t, Weir__TrashEntry e)
+{
+	struct trash_draft *d = describe_entry(s, dir, name, t, e);
+
+	if (d) {
+		d->trash = s->broker->trash;
+		trash_begin_change(d->trash);
+	}
+	return d;
+}
+
+static void describe_log(const struct partition *p, Weir__TrashEntry *e)
+{
+	e->start = plog_start(p->log);
+	e->end = plog_end(p->log);
+	e->has_log_epoch = true;
+	e->log_epoch = epoch_cache_latest(&p->epochs);
+	e->high_watermark = i64_max(e->start, i64_min(p->replica.high_watermark, e->end));
+	e->recovery_point = persist_recovery_point(p);
+	e->compacted = plog_has_holes(p->log);
+	e->has_open_from = e->reason == WEIR__TRASH_REASON__TRASH_TOPIC_DELETED;
+	e->open_from = unstable_first(&p->producers.unstable, e->end);
+}
+
+void trash_put_update_draft(struct partition *p)
+{
+	if (!p->trash || !p->trash->is_measured)
+		return;
+	describe_log(p, p->trash->entry);
+	p->trash->is_measured = !plog_failed(p->log);
 }
 
 static Weir__TrashEntry describe_replica(const struct partition *p, Weir__TrashReason reason)
@@ -119,17 +162,8 @@ static Weir__TrashEntry describe_replica(const struct partition *p, Weir__TrashR
 	e.compacted = p->conf.is_compacted;
 	e.has_copied_end = p->mirroring.was_copy;
 	e.copied_end = p->mirroring.is_copy ? INT64_MAX : p->mirroring.copied_end;
-	if (p->state != PARTITION_OPEN)
-		return e;
-	e.start = plog_start(p->log);
-	e.end = plog_end(p->log);
-	e.has_log_epoch = true;
-	e.log_epoch = epoch_cache_latest(&p->epochs);
-	e.high_watermark = p->replica.high_watermark;
-	e.recovery_point = persist_recovery_point(p);
-	e.compacted = plog_has_holes(p->log);
-	e.has_open_from = reason == WEIR__TRASH_REASON__TRASH_TOPIC_DELETED;
-	e.open_from = unstable_first(&p->producers.unstable, e.end);
+	if (p->state == PARTITION_OPEN)
+		describe_log(p, &e);
 	return e;
 }
 
@@ -186,26 +220,26 @@ void trash_put_free(struct trash_draft *d)
 {
 	if (!d)
 		return;
-	trash_end_change(d->trash);
+	if (d->trash)
+		trash_end_change(d->trash);
 	trash_manifest_free(d->entry);
 	mem_free(d);
 }
 
-static enum err fill_entry(struct partition *p, const Weir__TrashEntry *entry, const char *path)
+static enum err fill_entry(const struct trash_put *put, struct plog *log, const char *path)
 {
-	struct env *env = p->shard->env;
-	enum err e = plog_write_buffer(p->log);
+	const Weir__TrashEntry *entry = put->draft->entry;
+	enum err e = plog_write_buffer(log);
 
 	if (e)
 		return e;
 	if (entry->reason != WEIR__TRASH_REASON__TRASH_TRUNCATED)
-		e = trash_files_link(p->log, entry->start, entry->end, path);
-	else if (trash_is_short(p->shard->broker, p->dir,
-				i64_min(entry->bytes, p->conf.segment_bytes)))
+		e = trash_files_link(log, entry->start, entry->end, path);
+	else if (trash_is_short(put->broker, put->dir, i64_min(entry->bytes, put->segment_bytes)))
 		e = ERR_NOSPACE;
 	else
-		e = trash_files_keep_tail(p->log, entry->start, path);
-	return e ? e : trash_manifest_write(env, path, entry, false);
+		e = trash_files_keep_tail(log, entry->start, path);
+	return e ? e : trash_manifest_write(put->env, path, entry, false);
 }
 
 void trash_put_end_run(struct partition *p)
@@ -235,109 +269,137 @@ static enum err write_extension(struct env *env, struct trash_run *run, int64_t 
 }
 
 /* The entry of a repeated trim gets its extension at once, which marks it as routine. */
-static void begin_run(struct partition *p, const Weir__TrashEntry *entry, const char *path,
+static void begin_run(struct trash_put *put, const Weir__TrashEntry *entry, const char *path,
 		      bool is_repeated)
 {
 	struct trash_run *run = mem_alloc(sizeof(*run) + strlen(path) + 1);
 
 	*run = (struct trash_run){ .reason = entry->reason,
-				   .dir = p->dir,
-				   .leader_epoch = p->replica.leader_epoch,
+				   .dir = put->dir,
+				   .leader_epoch = put->leader_epoch,
 				   .has_holes = entry->compacted,
 				   .end = entry->end,
 				   .bytes = entry->bytes,
 				   .keep_ms = entry->keep_ms };
-	run->began_ms = run->trimmed_ms = env_mono_ms(p->shard->env);
+	run->began_ms = run->trimmed_ms = put->now_ms;
 	memcpy(run->path, path, strlen(path) + 1);
-	trash_put_end_run(p);
-	p->trash_run = run;
+	mem_free(put->run);
+	put->run = run;
 	if (is_repeated)
-		(void)write_extension(p->shard->env, run, run->end, run->bytes);
+		(void)write_extension(put->env, run, run->end, run->bytes);
 }
 
 /* False: the records need a new entry, for example because the last one was purged. */
-static bool extend_run(struct partition *p, const Weir__TrashEntry *more)
+static bool extend_run(struct trash_put *put, struct plog *log, const Weir__TrashEntry *more)
 {
-	struct trash_run *run = p->trash_run;
-	struct shard *s = p->shard;
+	struct trash_run *run = put->run;
 	char manifest[SMALL_PATH_MAX];
 
-	if (run->end != more->start || run->reason != more->reason || run->dir != p->dir ||
-	    run->leader_epoch != p->replica.leader_epoch || run->has_holes != more->compacted ||
+	if (run->end != more->start || run->reason != more->reason || run->dir != put->dir ||
+	    run->leader_epoch != put->leader_epoch || run->has_holes != more->compacted ||
 	    run->trimmed_ms - run->began_ms >= TRASH_EXTEND_MS(run->keep_ms) ||
-	    run->keep_ms != keep_ms_of(s, p->dir, image_topic_by_id(s->image, p->topic_id)))
+	    run->keep_ms != more->keep_ms)
 		return false;
 	snprintf(manifest, sizeof(manifest), "%s/" LOGDIR_MANIFEST, run->path);
-	return !uuid_is_zero(file_id(s->env, manifest)) && !plog_write_buffer(p->log) &&
-	       !trash_files_link(p->log, more->start, more->end, run->path) &&
-	       !write_extension(s->env, run, more->end, run->bytes + more->bytes);
+	return !uuid_is_zero(file_id(put->env, manifest)) && !plog_write_buffer(log) &&
+	       !trash_files_link(log, more->start, more->end, run->path) &&
+	       !write_extension(put->env, run, more->end, run->bytes + more->bytes);
 }
 
 /* Returns whether the trim before this one is still within its retention. */
-static bool note_trim(struct partition *p)
+static bool note_trim(struct trash_run *run, int64_t now_ms)
 {
-	struct trash_run *run = p->trash_run;
-	int64_t now_ms = env_mono_ms(p->shard->env);
-
 	if (!run || now_ms - run->trimmed_ms >= run->keep_ms)
 		return false;
 	run->trimmed_ms = now_ms;
 	return true;
 }
 
-static enum err put_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)
+bool trash_put_skip_trim(struct partition *p)
 {
 	struct shard *s = p->shard;
-	const char *root = s->broker->dirs->v[p->dir].path;
-	Weir__TrashEntry entry = describe_replica(p, reason);
+
+	if (keep_ms_of(s, p->dir, image_topic_by_id(s->image, p->topic_id)) != 0)
+		return false;
+	(void)note_trim(p->trash_run, env_mono_ms(s->env));
+	return true;
+}
+
+struct trash_put *trash_put_begin(struct partition *p, Weir__TrashReason reason)
+{
+	struct shard *s = p->shard;
+	const struct image_topic *t = image_topic_by_id(s->image, p->topic_id);
+	struct trash_put *put = mem_alloc(sizeof(*put));
+
+	*put = (struct trash_put){ .broker = s->broker,
+				   .env = s->env,
+				   .name = p->dir_name,
+				   .dir = p->dir,
+				   .leader_epoch = p->replica.leader_epoch,
+				   .segment_bytes = p->conf.segment_bytes,
+				   .now_ms = env_mono_ms(s->env),
+				   .is_on = s->broker->trash && trash_retention_choose(s, t) != 0,
+				   .run = p->trash_run };
+	put->draft = describe_entry(s, p->dir, str_of(p->dir_name), t, describe_replica(p, reason));
+	p->trash_run = NULL;
+	return put;
+}
+
+void trash_put_end(struct trash_put *put, struct partition *p)
+{
+	if (!put)
+		return;
+	p->trash_run = put->run;
+	trash_put_free(put->draft);
+	mem_free(put);
+}
+
+static enum err put_records(struct trash_put *put, struct plog *log, int64_t from, int64_t to)
+{
+	const char *root = put->broker->dirs->v[put->dir].path;
+	Weir__TrashEntry *entry = put->draft->entry;
 	char path[SMALL_PATH_MAX];
-	struct trash_draft *d;
 	bool is_repeated;
 	enum err e;
 
-	entry.start = i64_max(from, entry.start);
-	entry.end = i64_min(to, entry.end);
-	entry.has_bytes = true; /* not its files' sizes: many entries may share one segment */
-	entry.bytes = plog_bytes_between(p->log, entry.start, entry.end);
-	if (entry.start >= entry.end || !dirs_check(s->broker->dirs, p->dir))
+	entry->start = i64_max(from, entry->start);
+	entry->end = i64_min(to, entry->end);
+	entry->has_bytes = true; /* not its files' sizes: many entries may share one segment */
+	entry->bytes = plog_bytes_between(log, entry->start, entry->end);
+	if (entry->start >= entry->end)
 		return ERR_OK;
-	is_repeated = trash_entry_is_trim(&entry) && note_trim(p);
-	if (is_repeated && (trash_is_short_for_trims(s->broker, p->dir) || extend_run(p, &entry)))
+	if (!dirs_check(put->broker->dirs, put->dir))
+		return ERR_IO;
+	is_repeated = trash_entry_is_trim(entry) && note_trim(put->run, put->now_ms);
+	if (is_repeated &&
+	    (trash_is_short_for_trims(put->broker, put->dir) || extend_run(put, log, entry)))
 		return ERR_OK;
-	if (!(d = make_draft(s, p->dir, str_of(p->dir_name),
-			     image_topic_by_id(s->image, p->topic_id), entry)))
-		return ERR_OK;
-	snprintf(path, sizeof(path), "%s/%s", root, d->entry->directory);
-	if (!(e = s->env->files->mkdir(s->env, path)) && (e = fill_entry(p, d->entry, path)) &&
-	    logdir_remove(s->env, root, d->entry->directory))
+	entry->time_ms = env_wall_ms(put->env); /* the job may have waited for a long time */
+	trash_begin_change(put->broker->trash);
+	snprintf(path, sizeof(path), "%s/%s", root, entry->directory);
+	if (!(e = put->env->files->mkdir(put->env, path)) && (e = fill_entry(put, log, path)) &&
+	    logdir_remove(put->env, root, entry->directory))
 		log_warn("trash", "an incomplete entry stays until the next start",
 			 F_Z("path", path));
-	if (!e && trash_entry_is_trim(&entry))
-		begin_run(p, d->entry, path, is_repeated);
-	trash_put_free(d);
+	if (!e && trash_entry_is_trim(entry))
+		begin_run(put, entry, path, is_repeated);
+	trash_end_change(put->broker->trash);
 	return e;
 }
 
-enum err trash_try_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)
+enum err trash_try_records(struct trash_put *put, struct plog *log, int64_t from, int64_t to)
 {
-	const struct shard *s = p->shard;
-
-	if (!s->broker->trash || s->dynamic.trash_retention_ms == 0 ||
-	    i64_max(from, plog_start(p->log)) >= to)
+	if (!put->is_on || i64_max(from, plog_start(log)) >= to)
 		return ERR_OK;
-	if (!dirs_check(s->broker->dirs, p->dir))
-		return ERR_IO;
-	return trash_is_short(s->broker, p->dir, 0) ? ERR_NOSPACE
-						    : put_records(p, reason, from, to);
+	return put->draft ? put_records(put, log, from, to) : ERR_NOSPACE;
 }
 
-void trash_put_records(struct partition *p, Weir__TrashReason reason, int64_t from, int64_t to)
+void trash_put_records(struct trash_put *put, struct plog *log, int64_t from, int64_t to)
 {
-	enum err e = put_records(p, reason, from, to);
+	enum err e = put->draft ? put_records(put, log, from, to) : ERR_OK;
 
 	if (e)
 		log_warn("trash", "records are removed without an entry in the trash",
-			 F_Z("partition", p->dir_name),
-			 F_I64("from", i64_max(from, plog_start(p->log))),
-			 F_I64("to", i64_min(to, plog_end(p->log))), F_Z("error", err_text(e)));
+			 F_Z("partition", put->name), F_I64("from", i64_max(from, plog_start(log))),
+			 F_I64("to", i64_min(to, plog_end(log))), F_Z("error", err_text(e)));
 }

@@ -10,18 +10,25 @@
 struct dirs_row;
 struct image_topic;
 struct partition;
+struct plog;
 struct shard;
 
+/* An entry for records of an open log, within one change of it (log_change.h): begun and ended on
+ * the shard, and written, if at all, by the job. */
+struct trash_put;
+struct trash_put *trash_put_begin(struct partition *, Weir__TrashReason);
 /* Before the records [from, to) leave the start of the log, or with TRASH_TRUNCATED its end. */
-void trash_put_records(struct partition *, Weir__TrashReason, int64_t from, int64_t to);
+void trash_put_records(struct trash_put *, struct plog *, int64_t from, int64_t to);
 /* The same for a caller that keeps the records if the trash is on and their entry is not made. */
-must_check enum err trash_try_records(struct partition *, Weir__TrashReason, int64_t from,
-				      int64_t to);
+must_check enum err trash_try_records(struct trash_put *, struct plog *, int64_t from, int64_t to);
+void trash_put_end(struct trash_put *, struct partition *); /* NULL is fine */
+/* True: the trash takes nothing now, and has noted a trim without an entry. */
+bool trash_put_skip_trim(struct partition *);
 void trash_put_end_run(struct partition *); /* the next trim makes a new entry */
 
 /* The manifest of a deleted topic's replica, until its directory is renamed (removal.h). */
 struct trash_draft {
-	struct trash *trash;
+	struct trash *trash; /* whose listings wait for this entry, or NULL */
 	struct uuid unique; /* of the new name */
 	Weir__TrashEntry *entry;
 	bool is_measured; /* the log was open: the entry has its offsets */
@@ -32,5 +39,7 @@ struct trash_draft *trash_put_draft_found(struct shard *, const struct dirs_row 
 					  struct uuid topic_id);
 /* The same for an outdated copy of an open replica, in another log directory. */
 struct trash_draft *trash_put_draft_outdated(struct partition *, int dir);
+/* A job has changed the log of a partition that was dropped meanwhile. */
+void trash_put_update_draft(struct partition *);
 must_check enum err trash_put_write(struct env *, struct trash_draft *, const char *dir);
 void trash_put_free(struct trash_draft *); /* NULL is fine */

@@ -16,6 +16,7 @@ static void check_replica(struct cluster *, int broker, struct sim_topic *, int 
 static void check_absence(struct spot *);
 static bool is_as_before(const struct spot *);
 static void check_marks(struct spot *);
+static void check_unseen_cut(struct spot *);
 static void check_leader(struct spot *);
 static void check_follower(struct spot *);
 static void check_advance(const struct spot *);
@@ -134,15 +135,6 @@ static void check_rewriting(struct spot *s)
 	s->view->bytes = bytes;
 }
 
-/* A job has changed the log; the replica is checked again when its shard has learnt of that. */
-static bool has_unseen_change(const struct partition *p)
-{
-	const struct plog *log = cluster_get_log(p);
-
-	return plog_failed(log) || plog_start(log) > plog_start(p->log) ||
-	       plog_end(log) != plog_end(p->log);
-}
-
 static void check_replica(struct cluster *c, int broker, struct sim_topic *t, int number)
 {
 	struct spot s;
@@ -151,8 +143,10 @@ static void check_replica(struct cluster *c, int broker, struct sim_topic *t, in
 		check_absence(&s);
 		return;
 	}
-	if (has_unseen_change(s.p))
+	if (cluster_has_unseen_change(s.p)) {
+		check_unseen_cut(&s);
 		return;
+	}
 	check_sleepers(&s);
 	if (s.p->conf.is_compacted && !is_table(c, t)) {
 		check_marks_only(&s);
@@ -160,6 +154,7 @@ static void check_replica(struct cluster *c, int broker, struct sim_topic *t, in
 	}
 	if (!s.view->is_known || s.view->life != c->broker[broker]->machine->life)
 		check_reopened(&s);
+	s.view->n_cut = 0;
 	s.view->durable = plog_durable_end(s.p->log);
 	s.view->durable_start = s.p->durable_start.was_refused ? 0 : s.p->durable_start.offset;
 	check_index(&s, false);
@@ -267,12 +262,37 @@ static void remember(struct spot *s)
 /* ---- one replica by itself ------------------------------------------------------------------ */
 
 /* A replica that may have missed tombstones begins again, while nobody counts on it. */
-static bool is_fetched_anew(const struct spot *s)
+static bool is_fetched_anew(const struct spot *s, int64_t start, int64_t end)
 {
 	const struct replica *r = &s->p->replica;
 
-	return s->p->conf.is_compacted && r->log_start == r->log_end &&
+	return s->p->conf.is_compacted && start == end &&
 	       !(r->isr & replica_mask_of(r, &r->self, 1));
+}
+
+/* 11; a log that starts inside a batch goes back to that batch, whose first records are deleted
+ * everywhere. */
+static void check_cut(const struct spot *s, int64_t start, int64_t end)
+{
+	const struct view *v = s->view;
+
+	if (end < v->verified && v->verified > s->truth->log_start && !s->topic->is_unclean &&
+	    !is_fetched_anew(s, start, end))
+		spot_broken(s, 11, "cut from %lld to %lld, committed there is %lld",
+			    (long long)v->log_end, (long long)end, (long long)v->verified);
+}
+
+/* The process may end before the shard learns of the job's result. */
+static void check_unseen_cut(struct spot *s)
+{
+	const struct plog *log = cluster_get_log(s->p);
+	struct view *v = s->view;
+
+	if (!s->p->discarding.is_cutting || plog_failed(log))
+		return;
+	check_cut(s, plog_start(log), plog_end(log));
+	v->n_cut = i64_max(0, v->log_end - plog_end(log));
+	v->durable_start = i64_min(v->durable_start, plog_start(log));
 }
 
 static void check_marks(struct spot *s)
@@ -287,12 +307,7 @@ static void check_marks(struct spot *s)
 		spot_broken(s, 2, "start %lld, high watermark %lld, end %lld, log %lld",
 			    (long long)r->log_start, (long long)r->high_watermark,
 			    (long long)r->log_end, (long long)plog_end(s->p->log));
-	/* 11; whoever begins at a start inside a batch goes back to that batch: what it cuts is
-	 * deleted everywhere */
-	if (r->log_end < v->verified && v->verified > s->truth->log_start &&
-	    !s->topic->is_unclean && !is_fetched_anew(s))
-		spot_broken(s, 11, "cut from %lld to %lld, committed there is %lld",
-			    (long long)v->log_end, (long long)r->log_end, (long long)v->verified);
+	check_cut(s, r->log_start, r->log_end);
 	if (r->log_end < v->log_end)
 		check_candidates(s->c, s->topic, s->number);
 }

@@ -205,6 +205,7 @@ void check_reopened(struct spot *s)
 	int64_t durable = old.durable > old.log_start ? old.durable : 0; /* the rest is deleted */
 	int64_t kept = is_all ? old.log_end : i64_min(durable, old.log_end);
 
+	kept = i64_min(kept, old.log_end - old.n_cut);
 	if (old.is_harmed) /* it may have failed half way through a truncation */
 		kept = s->truth->is_unclean ? 0 : i64_min(kept, old.high_watermark);
 	if (old.is_harmed && old.log_end <= s->truth->log_start) /* or beginning anew up there */

@@ -31,6 +31,7 @@ struct view {                  /* what was last seen of a replica */
 	bool took_records; /* as a follower, in this leader epoch */
 	int32_t leader_epoch, partition_epoch;
 	int64_t log_start, high_watermark, log_end;
+	int64_t n_cut; /* offsets below log_end that a job has truncated, unknown to its shard */
 	int64_t durable;       /* as the log reported it */
 	int64_t durable_start; /* the log start that it counted as stored for DeleteRecords */
 	uint32_t isr, maximal; /* bit i: broker id i */

@@ -200,7 +200,7 @@ static void check_replica(struct site_log *l, int broker)
 	uint32_t life = cluster->broker[broker]->machine->life;
 	struct cursor *at = c.cursor;
 
-	if (!p || l->site->is_replaced[l->kind])
+	if (!p || l->site->is_replaced[l->kind] || cluster_has_unseen_change(p))
 		return;
 	if (!p->mirroring.is_copy)
 		ledger_of(l)->trimmed_to = i64_max(ledger_of(l)->trimmed_to, p->replica.log_start);

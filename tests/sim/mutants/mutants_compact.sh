@@ -45,7 +45,7 @@ mutant an_exchange_trusts_the_order_of_renames broker/log/segment_swap.c \
 	's/x->err = x->env->files->sync_dir\(x->env, x->dir\);/x->err = ERR_OK;/'
 by schedule/aborts_move_to_other_segments
 mutant aborts_move_by_the_old_segments broker/shard/partition/aborts.c \
-	's/rows_of\(p, copy, 0/rows_of(p, p->log, 0/'
+	's/aborted, copy, 0/aborted, p->log, 0/'
 by schedule/no_room_for_the_first_round
 mutant a_round_that_cannot_begin_is_tried_at_once broker/shard/tasks/compact_run.c \
 	's/\t\tnote_result\(p, &\(struct compaction\).*?;\n//s'

@@ -93,7 +93,7 @@ mutant who_follows_may_hold_something_still broker/shard/replication/succession.
 mutant truncates_to_its_hw_KIP_101 broker/shard/replication/follow_apply.c \
 	's/epoch_cache_truncation_point\(&p->epochs, leader_end, p->replica\.high_watermark,\s*end\);/i64_min(p->replica.high_watermark, end);/'
 mutant follower_never_truncates broker/shard/replication/follow_apply.c \
-	's/\te = discard_log_end\(p, to, .*;/\te = ERR_OK;/'
+	's/return truncate_at\(p, to, r->high_watermark\);/return FOLLOW_GO_ON;/'
 mutant follower_is_never_told_to_truncate broker/shard/serve/read.c \
 	's/\t\top->diverging = end;/\t\t;/'
 mutant last_fetched_epoch_is_forgotten_KAFKA_15510 broker/shard/replication/follow_request.c \
@@ -177,6 +177,8 @@ mutant coordinators_answer_while_they_load broker/coord/coord.c \
 by scene/producers_move_with_the_log
 mutant producers_stay_behind_a_move broker/shard/tasks/move_swap.c \
 	's/m->producers != plog_end\(m->p->log\)/false/'
+by scene/a_replica_is_elected_while_it_truncates
+mutant a_truncating_replica_takes_a_role broker/shard/partition_adopt.c 's/d->is_cutting \|\| //'
 by scene/a_truncation_waits_for_descriptors
 mutant truncation_needs_its_descriptors broker/shard/partition/partition_truncate.c 's/return plog_is_shortage\(e\) \? ERR_OK : e; \/\* the log is cut/return e; \/*/'
 by unit/log/recover_test
@@ -216,7 +218,7 @@ mutant retention_past_hw_KAFKA_5634 broker/shard/tasks/retention.c \
 	's/bound = p->replica\.high_watermark;/bound = plog_end(p->log);/'
 by scene/retention_forgets_no_producer
 mutant retention_forgets_producers broker/shard/tasks/retention.c \
-	's/producers_count\(&p->producers\) == 0/true/'
+	's/producers_count\(&p->producers\) > 0/false/'
 # ---- replicas that move
 by unit/cli/plan_test
 mutant moves_forget_the_factor common/meta/image.c \

@@ -41,7 +41,7 @@ mutant a_sealed_topic_takes_writes broker/shard/partition/copy_state.c \
 	's/(p->is_read_only = p->mirroring\.is_copy) \|\| mirror_topic_is_read_only\(t\);/$1;/'
 by 'scene/a_replica_that_was_away_sets_its_records_aside mirror'
 mutant a_rejoin_keeps_what_was_never_copied broker/shard/partition/copy_state.c \
-	's/!\(e = truncate_as_ordered\(p\)\)/true/'
+	's/!\(e = discard_run_cut\(c, log\)\)/true/'
 by 'scene/a_stale_manager_overwrites_no_commit mirror'
 mutant a_stale_manager_stores_offsets broker/coord/group/mirrored_offsets.c \
 	's/t->mirror->generation == generation &&//; s/o, mirror_topic_is_promoted\(t\), out/o, false, out/;

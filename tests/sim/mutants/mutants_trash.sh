@@ -14,6 +14,6 @@ mutant a_follower_reports_a_start_that_is_not_durable broker/shard/partition/dur
 	's/d->offset = i64_min\(d->offset, start\)/d->offset = start/'
 by scene/a_trim_meets_a_clean_marker_that_cannot_be_removed
 mutant a_start_marker_is_written_under_a_clean_marker broker/shard/partition/durable_start.c \
-	's/space_admits_append\(p\)/true/'
+	's/space_admits_append\(c->p\)/true/'
 by schedule/a_trim_before_the_first_flush
 mutant a_trim_leaves_the_topic_id_unsynced broker/log/start_marker.c 's/return l->is_unnamed;/return false;/'

@@ -188,7 +188,7 @@ static void a_truncation_meets_an_exchange(struct stage *s)
 	bool is_there = false;
 
 	open_table(s, &(struct staging){ .min_isr = 1 }, "delete.retention.ms=100");
-	slow_jobs(s, 2000);
+	stage_machine(s, X)->job_us_more = 2 * SECOND;
 	for (size_t i = 0; i < ARRAY_LEN(records); i++) {
 		acked(s, records[i], ALL);
 		pass_ms(s, 5);
@@ -201,7 +201,8 @@ static void a_truncation_meets_an_exchange(struct stage *s)
 		is_there = has_file(s, X, 0, "00000000000000000000.log.swap");
 	}
 	expect(s, is_there, "an exchange to begin");
-	slow_jobs(s, 1);
+	stage_machine(s, X)->job_us_more = 0;
+	(void)wait_new_leader(s, X); /* or S1, which is still on its way, would be kept */
 	mend_all(s);
 	acked_by(s, "C1", ALL, wait_new_leader(s, X));
 	wait_whole(s);

@@ -365,3 +365,11 @@ struct plog *cluster_get_log(const struct partition *p)
 
 	return c && c->log ? c->log : p->log;
 }
+
+bool cluster_has_unseen_change(const struct partition *p)
+{
+	const struct plog *log = cluster_get_log(p);
+
+	return plog_failed(log) || plog_start(log) > plog_start(p->log) ||
+	       plog_end(log) != plog_end(p->log);
+}

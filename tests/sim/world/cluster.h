@@ -165,3 +165,5 @@ struct rest rest_measure(const struct cluster *);
 void rest_compare(const struct cluster *, struct rest before);
 /* For checks: the log itself, also while a job has borrowed it. */
 struct plog *cluster_get_log(const struct partition *);
+/* A job has changed the log's range, or failed it, and its shard has not learnt of that yet. */
+bool cluster_has_unseen_change(const struct partition *);

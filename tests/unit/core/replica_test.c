@@ -486,9 +486,9 @@ TEST(follower_takes_the_watermark_of_its_leader)
 	EXPECT(fx.became_follower);
 	step(&r, (struct replica_event){
 			 .kind = REPLICA_EV_APPENDED, .now_ms = 1, .appended = { 8, 20, 2 } });
-	EXPECT(fx.hw_moved && fx.log_start_moved);
+	EXPECT(fx.hw_moved && fx.trim_to == 2);
 	EXPECT_EQ(r.high_watermark, 8);
-	EXPECT_EQ(r.log_start, 2);
+	EXPECT_EQ(r.log_start, 0); /* until the records are in the trash */
 	step(&r, (struct replica_event){
 			 .kind = REPLICA_EV_APPENDED, .now_ms = 1, .appended = { 9, 5, 2 } });
 	EXPECT_EQ(r.high_watermark, 8); /* a new leader that knows less */

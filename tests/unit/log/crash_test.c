@@ -51,12 +51,12 @@ static enum err step(struct kit *k, struct promise *p)
 		return ERR_OK;
 	}
 	if (what == 4) {
-		e = plog_retain(k->l, plog_recovery_point(k->l), k->now_ms, &n);
+		e = kit_retain(k->l, plog_recovery_point(k->l), k->now_ms, &n);
 		p->start = i64_max(p->start, plog_start(k->l));
 		return e;
 	}
 	if (what == 5) {
-		plog_purge(k->l, k->now_ms + 5000);
+		kit_purge(k->l, k->now_ms + 5000);
 		return ERR_OK;
 	}
 	return kit_append(k, 1 + (int)prng_below(&k->prng, 5));

@@ -111,7 +111,7 @@ TEST(retention_never_passes_its_bound)
 		plog_set_config(k.l, &k.o.config);
 		append(&k, 25);
 		if (bound <= k.end) {
-			EXPECT_OK(plog_retain(k.l, bound, k.now_ms + 1000000, &n));
+			EXPECT_OK(kit_retain(k.l, bound, k.now_ms + 1000000, &n));
 			EXPECT(plog_start(k.l) <= bound);
 		}
 		kit_fini(&k);

@@ -94,14 +94,14 @@ TEST(a_trim_frees_space_without_a_new_name_and_leaves_no_hole)
 	EXPECT_OK(plog_advance_start(k.l, k.end));
 	k.fs.full_kinds = FROZEN;
 	bytes = plog_bytes(k.l);
-	EXPECT_EQ(plog_retain(k.l, k.end, k.now_ms, &n), ERR_NOSPACE);
+	EXPECT_EQ(kit_retain(k.l, k.end, k.now_ms, &n), ERR_NOSPACE);
 	EXPECT_EQ(plog_bytes(k.l), bytes);
 	k.fs.full_kinds = COPYING;
 	bytes = k.fs.bytes;
-	EXPECT_OK(plog_retain(k.l, k.end, k.now_ms, &n));
+	EXPECT_OK(kit_retain(k.l, k.end, k.now_ms, &n));
 	EXPECT(n > 0 && k.fs.bytes < bytes / 2);
 	k.fs.full_kinds = 0;
-	EXPECT_OK(plog_retain(k.l, k.end, k.now_ms, &n));
+	EXPECT_OK(kit_retain(k.l, k.end, k.now_ms, &n));
 	EXPECT_EQ(plog_bytes(k.l), 0);
 	kit_fini(&k);
 }

@@ -140,7 +140,7 @@ static enum err take_step(struct rig *r)
 	else if (what == 1)
 		e = flush(r);
 	else if (what == 2)
-		e = plog_retain(k->l, r->durable, k->now_ms, &n);
+		e = kit_retain(k->l, r->durable, k->now_ms, &n);
 	else
 		e = kit_append(k, 1 + (int)prng_below(&k->prng, 2));
 	if (!e && plog_is_journaling(k->l))

@@ -1,4 +1,5 @@
 /* Appends, reads, rolls and truncations against a list of batches. */
+#include "broker/log/retention.h"
 #include "tests/lib/test.h"
 #include "broker/log/log.h"
 #include "tests/unit/log/logkit.h"
@@ -290,6 +291,34 @@ TEST(bytes_between_is_exact_for_the_tail_and_sane_elsewhere)
 	kit_fini(&k);
 }
 
+TEST(retention_reads_ages_once_and_raises_the_start_in_its_first_step)
+{
+	int32_t n, n_segments;
+	struct kit k;
+
+	kit_init(&k, 9);
+	k.o.config.retention_ms = 1000000;
+	EXPECT_OK(kit_open(&k));
+	for (int i = 0; i < 30; i++)
+		EXPECT_OK(kit_append(&k, 4));
+	kit_close(&k);
+	EXPECT_OK(kit_open(&k));
+	n_segments = plog_segments(k.l);
+	EXPECT(plog_estimate_expired(k.l, k.end, k.now_ms) > 0);
+	EXPECT(!plog_is_older_than(k.l, 1, k.now_ms + 2000000));
+	EXPECT_OK(plog_retain(k.l, k.end, k.now_ms, &n));
+	EXPECT_EQ(n, 0);
+	EXPECT_EQ(plog_estimate_expired(k.l, k.end, k.now_ms), 0);
+	EXPECT(plog_is_older_than(k.l, 1, k.now_ms + 2000000));
+	EXPECT(!plog_is_older_than(k.l, 1, 0));
+	EXPECT_OK(plog_retain(k.l, k.end - 1, k.now_ms + 2000000, &n));
+	EXPECT(n == n_segments - 1 && n > 1);
+	EXPECT_EQ(plog_segments(k.l), n_segments - 1);
+	EXPECT_EQ(plog_start(k.l), plog_segment_base(k.l, k.end));
+	EXPECT_EQ(plog_estimate_expired(k.l, k.end, k.now_ms), n - 1);
+	kit_fini(&k);
+}
+
 TEST(retention_deletes_a_prefix_and_never_past_the_bound)
 {
 	int32_t n;
@@ -301,29 +330,29 @@ TEST(retention_deletes_a_prefix_and_never_past_the_bound)
 		EXPECT_OK(kit_append(&k, 4));
 	k.o.config.retention_bytes = 9000;
 	plog_set_config(k.l, &k.o.config);
-	EXPECT_OK(plog_retain(k.l, 0, k.now_ms, &n));
+	EXPECT_OK(kit_retain(k.l, 0, k.now_ms, &n));
 	EXPECT_EQ(n, 0);
-	EXPECT_OK(plog_retain(k.l, k.end, k.now_ms, &n));
+	EXPECT_OK(kit_retain(k.l, k.end, k.now_ms, &n));
 	EXPECT(n > 0);
 	EXPECT(plog_bytes(k.l) >= 9000 && plog_bytes(k.l) < 9000 + 4000);
 	EXPECT(plog_start(k.l) > 0);
 	kit_check(&k, 100);
 	EXPECT_OK(plog_advance_start(k.l, k.end - 1));
-	EXPECT_OK(plog_retain(k.l, k.end, k.now_ms, &n));
+	EXPECT_OK(kit_retain(k.l, k.end, k.now_ms, &n));
 	EXPECT_EQ(plog_start(k.l), k.end - 1);
 	k.o.config.retention_ms = 100;
 	k.o.config.retention_bytes = -1;
 	plog_set_config(k.l, &k.o.config);
-	EXPECT_OK(plog_retain(k.l, k.end, k.now_ms + 5000,
-			      &n)); /* all of it: an empty segment remains */
+	EXPECT_OK(kit_retain(k.l, k.end, k.now_ms + 5000,
+			     &n)); /* all of it: an empty segment remains */
 	EXPECT_EQ(n, 1);
 	EXPECT_EQ(plog_start(k.l), k.end);
 	EXPECT_EQ(plog_bytes(k.l), 0);
-	EXPECT_OK(plog_retain(k.l, k.end, k.now_ms + 5000, &n));
+	EXPECT_OK(kit_retain(k.l, k.end, k.now_ms + 5000, &n));
 	EXPECT_EQ(n, 0);
 	EXPECT_OK(kit_append(&k, 4));
 	kit_check(&k, 20);
-	plog_purge(k.l, k.now_ms + 6000);
+	kit_purge(k.l, k.now_ms + 6000);
 	EXPECT(k.fs.names.n <= 6);
 	kit_close(&k);
 	EXPECT_OK(kit_open(&k));
@@ -345,13 +374,13 @@ TEST(retention_by_time_looks_at_the_newest_record_of_each_segment)
 	EXPECT_OK(kit_append_one(&k, 2, 1, 100, 9000));
 	kit_close(&k);
 	EXPECT_OK(kit_open(&k));
-	EXPECT_OK(plog_retain(k.l, 3, 9500,
-			      &n)); /* the first is young, so the old one behind it stays */
+	EXPECT_OK(kit_retain(k.l, 3, 9500,
+			     &n)); /* the first is young, so the old one behind it stays */
 	EXPECT_EQ(n, 0);
-	EXPECT_OK(plog_retain(k.l, 2, 10500, &n));
+	EXPECT_OK(kit_retain(k.l, 2, 10500, &n));
 	EXPECT_EQ(n, 2);
 	EXPECT_EQ(plog_start(k.l), 2);
-	EXPECT_OK(plog_retain(k.l, 3, 10500, &n));
+	EXPECT_OK(kit_retain(k.l, 3, 10500, &n));
 	EXPECT_EQ(n, 1);
 	kit_fini(&k);
 }

@@ -6,6 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/log/retention.h"
+#include "broker/log/state.h"
+
 #define RECORD_OVERHEAD_BYTES 64
 
 static void read_one(struct kit *, int64_t offset, int64_t bound, int64_t max_bytes, bool min_one);
@@ -335,4 +338,26 @@ void kit_check_files(struct kit *k)
 		EXPECT(facts.batches == 0 || facts.max_timestamp_ms < 0 ||
 		       facts.timeindex_entries > 0);
 	}
+}
+
+/* Every other sync is left to the next step. */
+enum err kit_retain(struct plog *l, int64_t bound, int64_t now_ms, int32_t *n_segments)
+{
+	struct env *env = l->home.env;
+	enum err e = plog_retain(l, bound, now_ms, n_segments);
+
+	for (int32_t n = *n_segments; !e && n > 1; e = plog_retain(l, bound, now_ms, &n))
+		if (n % 2 == 0 && !plog_fail(l, env->files->sync_dir(env, l->dir)))
+			plog_note_delete_synced(l);
+	return e;
+}
+
+void kit_purge(struct plog *l, int64_t now_ms)
+{
+	struct plog_purge *purge = plog_purge_begin(l, now_ms);
+
+	if (!purge)
+		return;
+	plog_purge_work(purge);
+	plog_purge_end(l, purge);
 }

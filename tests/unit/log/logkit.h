@@ -42,3 +42,7 @@ void kit_check(struct kit *, int n_reads);
 void kit_check_files(struct kit *);
 /* The content of [start, end) as bytes; freed by the caller. */
 uint8_t *kit_read_all(struct kit *, int64_t *n);
+
+/* All steps of retention, with the syncs between them. */
+enum err kit_retain(struct plog *, int64_t bound, int64_t now_ms, int32_t *n_segments);
+void kit_purge(struct plog *, int64_t now_ms);

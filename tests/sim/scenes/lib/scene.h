@@ -80,6 +80,7 @@ void then_disconnected(struct stage *, const char *record); /* by the broker, wi
 void elect_preferred(struct stage *); /* X, of partition 0 */
 void begin_preferred(struct stage *); /* asks for it, and goes on */
 void delete_below(struct stage *, int64_t offset);
+void begin_delete_below(struct stage *, int64_t offset); /* does not wait */
 void replace_topic(struct stage *); /* by another one of the same name */
 void reassign(struct stage *, const char *names); /* the first preferred; NULL: as it was */
 void set_min_isr(struct stage *, const char *);

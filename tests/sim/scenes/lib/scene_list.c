@@ -20,7 +20,7 @@ static const struct scene *const tables[] = {
 	producer_scenes,   compaction_scenes,  group_scenes,    transaction_scenes, power_scenes,
 	restore_scenes,    offset_scenes,      clock_scenes,    full_disk_scenes,   history_scenes,
 	trash_scenes,      isolation_scenes,   mirror_scenes,   share_scenes,       load_scenes,
-	journal_scenes,    missing_dir_scenes, slow_scenes,
+	journal_scenes,    missing_dir_scenes, slow_scenes,     discard_scenes,
 };
 
 static bool play_in(uint64_t seed, int step, const struct scene *, bool is_loud);
@@ -60,7 +60,7 @@ static bool is_in_table(const struct scene *scene, const struct scene *table)
 static uint64_t count_worlds(const struct scene *scene)
 {
 	bool is_costly = is_in_table(scene, mirror_scenes) || is_in_table(scene, journal_scenes) ||
-			 is_in_table(scene, slow_scenes);
+			 is_in_table(scene, slow_scenes) || is_in_table(scene, discard_scenes);
 
 	return is_costly ? FEW_WORLDS : WORLDS;
 }

@@ -328,13 +328,18 @@ static void delete_now(void *x, void *unused)
 	client_ask(&s->prompt, stage_leader(s), API_DELETE_RECORDS, 2, &q, on_deleted, s);
 }
 
-void delete_below(struct stage *s, int64_t offset)
+void begin_delete_below(struct stage *s, int64_t offset)
 {
 	story_tell(s->cluster->world, "---- records below %lld are deleted ----",
 		   (long long)offset);
 	s->is_done = false;
 	s->asked = offset;
 	actor_do(&s->prompt.machine->actor[0], delete_now, s, NULL);
+}
+
+void delete_below(struct stage *s, int64_t offset)
+{
+	begin_delete_below(s, offset);
 	stage_wait(s, is_done, "", "the deletion of records");
 }
 

@@ -7,4 +7,4 @@ void purge_trash(struct stage *, int broker);
 /* From the brokers that run, by the plan of trash_plan.h. */
 void undelete_topic(struct stage *);
 
-extern const struct scene trash_scenes[];
+extern const struct scene trash_scenes[], discard_scenes[];

@@ -265,11 +265,12 @@ void wait_watermark(struct stage *s, int broker, int64_t offset)
 
 static void read_log(const struct partition *p, struct text *out)
 {
+	struct plog *log = cluster_get_log(p);
 	uint8_t bytes[LOG_BYTES];
 
-	for (int64_t at = plog_start(p->log); at < plog_end(p->log);) {
+	for (int64_t at = i64_max(plog_start(log), plog_start(p->log)); at < plog_end(log);) {
 		struct plog_read part;
-		enum err e = plog_read(p->log, at, plog_end(p->log), sizeof(bytes), true, &part);
+		enum err e = plog_read(log, at, plog_end(log), sizeof(bytes), true, &part);
 		struct batch b;
 
 		ASSERT(!e && part.n > 0);
