@@ -270,6 +270,8 @@ void check_committed(struct spot *s)
 	    (r->role != REPLICA_LEADER || r->leader_epoch != truth->newest_epoch))
 		return;
 	v->verified = i64_max(v->verified, r->log_start);
+	/* A follower raises its log start after its high watermark; the truth begins at `base`. */
+	v->verified = i64_max(v->verified, i64_min(truth->base, r->high_watermark));
 	if (truth->n < r->log_start)
 		truth_skip_unseen(truth, r->log_start);
 	for (int32_t i = batch_at(v, v->verified); v->verified < r->high_watermark; i++) {

@@ -18,7 +18,7 @@ void check_retention(const struct spot *s)
 		const struct seen_batch *b = &v->batches[i];
 		int64_t age_ms = now_ms - b->max_timestamp_ms;
 
-		if (b->last_offset >= v->log_start &&
+		if (b->last_offset >= i64_max(v->log_start, s->truth->base) &&
 		    (keep_ms < 0 || age_ms + s->c->retention_slack_ms < keep_ms))
 			spot_broken(s, 72, "the batch at %lld is deleted after %lld ms of %lld",
 				    (long long)b->base_offset, (long long)age_ms,
