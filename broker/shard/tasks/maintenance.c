@@ -74,7 +74,7 @@ static void care(struct partition *p, void *arg)
 	(void)arg;
 	if (p->is_swapping)
 		return;
-	if (p->state == PARTITION_OPEN && copy_state_has_order(p))
+	if (p->state == PARTITION_OPEN && copy_state_has_order(p) && !p->discarding.is_cutting)
 		partition_assign(p->shard, image_topic_by_id(s->image, p->topic_id), p->number);
 	if (p->state != PARTITION_OPEN)
 		return;

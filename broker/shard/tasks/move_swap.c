@@ -215,7 +215,8 @@ void move_swap_finish(struct move *m)
 	}
 	m->renames = NULL;
 	p->is_swapping = false;
-	persist_resume(p);
+	if (p->state == PARTITION_OPEN && !p->is_dropped)
+		persist_epochs(p);
 	if (p->durable_start.offset < plog_start(p->log))
 		checkpoints_hurry(p->shard->broker);
 }

@@ -206,6 +206,7 @@ void check_reopened(struct spot *s)
 	int64_t durable = old.durable > old.log_start ? old.durable : 0; /* the rest is deleted */
 	int64_t kept = is_all ? old.log_end : i64_min(durable, old.log_end);
 
+	kept = i64_min(kept, old.log_end - old.n_cut);
 	if (old.is_harmed) /* it may have failed half way through a truncation */
 		kept = s->truth->is_unclean ? 0 : i64_min(kept, old.high_watermark);
 	if (old.is_harmed && old.log_end <= s->truth->log_start) /* or beginning anew up there */
@@ -270,6 +271,8 @@ void check_committed(struct spot *s)
 	    (r->role != REPLICA_LEADER || r->leader_epoch != truth->newest_epoch))
 		return;
 	v->verified = i64_max(v->verified, r->log_start);
+	/* A follower raises its log start after its high watermark; the truth begins at `base`. */
+	v->verified = i64_max(v->verified, i64_min(truth->base, r->high_watermark));
 	if (truth->n < r->log_start)
 		truth_skip_unseen(truth, r->log_start);
 	for (int32_t i = batch_at(v, v->verified); v->verified < r->high_watermark; i++) {

@@ -245,7 +245,7 @@ TEST(a_segment_that_retention_deletes_under_a_load_fails_nothing)
 	open_rig();
 	expect_read(3, ERR_PENDING);
 	EXPECT_OK(plog_advance_start(r.p.log, 100));
-	EXPECT_OK(plog_retain(r.p.log, N_BATCHES, r.kit.now_ms, &n));
+	EXPECT_OK(kit_retain(r.p.log, N_BATCHES, r.kit.now_ms, &n));
 	run_job();
 	expect_read(3, ERR_NOT_FOUND);
 	EXPECT(!plog_failed(r.p.log) && plog_is_there(r.p.log));
