@@ -33,6 +33,7 @@
 #define DRAIN_MS 300        /* what is unanswered then is cut off */
 #define BUSY_MS 30          /* since it asked: it will soon ask again */
 #define IMAGE_WAIT_MS 1000  /* of a request, for the broker's first metadata */
+#define HEAVY_MS 10000      /* after a produce has waited for write-back */
 #define REFUSED_MS_MAX 1000 /* a connection too many of an address, before it is closed */
 
 static void on_up(void *arg, struct conn *);
@@ -54,6 +55,7 @@ static bool is_greeting(int16_t key);
 static void start(struct req *);
 static void reply(struct client *, struct req *);
 static void admit(struct client *);
+static void note_throttling(struct client *, const struct req *);
 static void client_free(struct client *);
 static struct req *first_of(const struct list *);
 static void on_drain(void *arg);
@@ -276,6 +278,7 @@ static struct req *req_take(struct clients *a)
 	q->state = REQ_QUEUED;
 	q->answer = ANSWER_WITH_REPLY;
 	q->is_lapped = q->has_partitions = false;
+	atomic_init(&q->is_throttled, false);
 	q->busy_us = q->n_fetched = 0;
 	q->in = q->out = q->work = NULL;
 	q->image = NULL;
@@ -359,6 +362,7 @@ static void pump(struct client *c)
 		moved = false;
 		while ((head = first_of(&c->started)) && head->state == REQ_DONE) {
 			list_remove(&head->node);
+			note_throttling(c, head);
 			reply(c, head);
 			moved = true;
 		}
@@ -386,6 +390,7 @@ static void pump(struct client *c)
 		client_move(c);
 		return;
 	}
+	note_throttling(c, first_of(&c->started));
 	admit(c);
 }
 
@@ -524,11 +529,26 @@ static void reply(struct client *c, struct req *q)
 
 /* ---- admission ------------------------------------------------------------------------------- */
 
-static bool is_shard_full(const struct clients *a)
+static bool is_heavy(const struct client *c)
 {
-	const struct broker *b = a->shard->broker;
+	return c->heavy_until_ms > 0 && env_mono_ms(c->home->shard->env) < c->heavy_until_ms;
+}
 
-	return a->bytes > b->conf->queued_bytes_max / b->n_shards;
+/* Clients that write faster than a disk leave half of the bytes to the others. */
+static bool is_shard_full(const struct client *c)
+{
+	const struct broker *b = c->home->shard->broker;
+
+	return c->home->bytes > b->conf->queued_bytes_max / b->n_shards / (is_heavy(c) ? 2 : 1);
+}
+
+static void note_throttling(struct client *c, const struct req *q)
+{
+	if (!q || !atomic_load(&q->is_throttled))
+		return;
+	if (!is_heavy(c))
+		list_remove(&c->paused);
+	c->heavy_until_ms = env_mono_ms(c->home->shard->env) + HEAVY_MS;
 }
 
 static bool on_large_frame(void *arg, struct conn *conn, uint32_t bytes)
@@ -536,7 +556,7 @@ static bool on_large_frame(void *arg, struct conn *conn, uint32_t bytes)
 	struct client *c = arg;
 
 	(void)conn;
-	if (is_shard_full(c->home)) {
+	if (is_shard_full(c)) {
 		c->awaits_memory = true;
 		admit(c);
 		return false;
@@ -552,15 +572,21 @@ static void end_reservation(struct client *c)
 	c->reserved_bytes = 0;
 }
 
-static void resume_paused(struct clients *a, const struct client *except)
+static void resume_list(struct list *paused, const struct client *except)
 {
-	while (!is_shard_full(a) && !list_empty(&a->paused)) {
-		struct client *other = CONTAINER_OF(a->paused.next, struct client, paused);
+	struct client *other;
 
+	while ((other = LIST_FIRST(paused, struct client, paused)) && !is_shard_full(other)) {
 		list_remove(&other->paused);
 		if (other != except)
 			admit(other);
 	}
+}
+
+static void resume_paused(struct clients *a, const struct client *except)
+{
+	resume_list(&a->paused, except);
+	resume_list(&a->paused_heavy, except);
 }
 
 /* Bytes are counted when a frame is admitted or read, and given back when its request is freed.
@@ -569,15 +595,15 @@ static void resume_paused(struct clients *a, const struct client *except)
 static void admit(struct client *c)
 {
 	const struct broker_conf *conf = c->home->shard->broker->conf;
-	bool waits = is_shard_full(c->home) && c->reserved_bytes == 0 &&
-		     (c->bytes > 0 || c->awaits_memory);
+	bool waits =
+		is_shard_full(c) && c->reserved_bytes == 0 && (c->bytes > 0 || c->awaits_memory);
 	bool pause = waits || c->bytes > conf->conn_bytes_max || c->is_clogged ||
 		     c->state >= CLIENT_ENDING || c->throttled_until_ms;
 
 	c->awaits_memory &= waits;
 	resume_paused(c->home, c);
 	if (waits && list_empty(&c->paused))
-		list_push_back(&c->home->paused, &c->paused);
+		list_push_back(is_heavy(c) ? &c->home->paused_heavy : &c->home->paused, &c->paused);
 	if (pause != c->is_paused) {
 		c->is_paused = pause;
 		c->home->shard->env->peers->pause(c->conn, pause);
@@ -611,6 +637,7 @@ struct clients *clients_new(struct shard *s, const struct api_table *table)
 	a->table = table;
 	list_init(&a->all);
 	list_init(&a->paused);
+	list_init(&a->paused_heavy);
 	list_init(&a->free_reqs);
 	list_init(&a->own);
 	list_init(&a->authenticating);

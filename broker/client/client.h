@@ -21,6 +21,7 @@ struct clients {
 	struct timer stall_timer; /* stalled_producers.h */
 	uint32_t stall_epochs;    /* at its last sweep */
 	struct list paused; /* clients that wait for request bytes of the shard */
+	struct list paused_heavy; /* the same, of clients that write faster than a disk */
 	struct list authenticating; /* struct authn, oldest first */
 	int32_t n_authenticating;
 	struct list own;    /* requests of nobody: req_own */
@@ -61,6 +62,7 @@ struct client {
 	struct list started, waiting; /* struct req, oldest first */
 	int64_t bytes;
 	int64_t reserved_bytes; /* of the frame that is arriving; counted in home->bytes */
+	int64_t heavy_until_ms; /* it writes faster than a disk; 0: it never did */
 	bool is_pumping, is_paused;
 	bool awaits_memory; /* for a large frame */
 	bool is_clogged;       /* too much output unsent */

@@ -50,6 +50,7 @@ struct req {
 	int64_t at_us;         /* it arrived */
 	enum req_state state;
 	enum req_answer answer;
+	_Atomic bool is_throttled; /* a batch has waited for write-back; set by any shard */
 	bool is_lapped;      /* busy_us is known */
 	bool has_partitions; /* makes or removes some, and a quota holds for that */
 	int64_t busy_us;     /* a thread's time, of one that had to wait */

@@ -102,6 +102,10 @@ static const struct conf_row rows[] = {
 	    .is_capped = true),
 	I32("num.io.threads", io_threads, 1, 256, "8",
 	    "threads for work that blocks: flushes, recovery, deletes", .is_capped = true),
+	I64("log.dir.dirty.bytes.max", dirty_bytes_max, -1, INT64_MAX, "-1",
+	    "unflushed bytes in each log directory at which its busiest partitions wait for the "
+	    "disk; -1 divides a tenth of the memory among the directories; 0 is no limit",
+	    "0|16384|262144"),
 	I32("log.journal.bytes", journal_bytes, 0, 256 << 20, "33554432",
 	    "size of the journal in each log directory, through which small appends with "
 	    "flush.ack=fsync share a sync; less than 32768 disables it",

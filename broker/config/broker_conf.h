@@ -43,6 +43,7 @@ struct broker_conf {
 	char host_name[256];
 	int32_t shards; /* 0: one per online core */
 	int32_t io_threads;
+	int64_t dirty_bytes_max; /* of each log directory; 0 or less: no limit */
 	int32_t journal_bytes; /* of each log directory; 0: no journal */
 	int32_t journal_buffer_bytes, journal_interval_us;
 	struct tls_conf tls; /* of listeners that say nothing of their own */

@@ -1,6 +1,7 @@
 /* coord_priv.h - the interface between the coordinator runtime and the kinds of coordinator. */
 #pragma once
 #include "broker/coord/coord.h"
+#include "broker/shard/partition/append_queue.h"
 #include "broker/shard/serve/replay.h"
 #include "common/env/nudge.h"
 #include "common/wire/batch.h"
@@ -59,6 +60,8 @@ struct coord {
 	struct batch_builder builder;
 	struct list gathered, leaving, writes; /* struct coord_write, in the log's order */
 	struct nudge flush;
+	struct append_waiter queued; /* the log cannot take a batch yet */
+	bool has_queued_requests;    /* some of `waiting` wait for that */
 	struct timer overdue, reload, replication;
 };
 

@@ -126,6 +126,7 @@ enum kerr coord_batch_append(struct coord *c, struct coord_batch *aside, int64_t
 	c->builder.head.producer_id = producer_id;
 	c->builder.head.producer_epoch = producer_epoch;
 	e = append(c, end);
+	c->has_queued_requests |= e == COORD_LOG_PENDING;
 	coord_batch_cancel(c, aside);
 	return e;
 }
@@ -150,6 +151,21 @@ static void fail_all(struct list *l, enum kerr e)
 	}
 }
 
+static void move_writes(struct list *from, struct list *to)
+{
+	LIST_FOR (w, from, struct coord_write, node) {
+		list_remove(&w->node);
+		list_push_back(to, &w->node);
+	}
+}
+
+static void fail_leaving(struct coord *c, enum kerr e)
+{
+	if (c->kind->append_failed)
+		c->kind->append_failed(c);
+	fail_all(&c->leaving, e);
+}
+
 /* What is told of a failure may write again, and the failure may evict this coordinator: then
  * coord_write_stop has told them all, and who asked is gone. */
 static void flush(struct coord *c)
@@ -157,14 +173,13 @@ static void flush(struct coord *c)
 	int64_t end = -1;
 	enum kerr e;
 
-	LIST_FOR (w, &c->gathered, struct coord_write, node) {
-		list_remove(&w->node);
-		list_push_back(&c->leaving, &w->node);
+	move_writes(&c->gathered, &c->leaving);
+	if ((e = append(c, &end)) == COORD_LOG_PENDING) {
+		move_writes(&c->leaving, &c->gathered);
+		return;
 	}
-	if ((e = append(c, &end)) != KERR_NONE) {
-		if (c->kind->append_failed)
-			c->kind->append_failed(c);
-		fail_all(&c->leaving, e);
+	if (e != KERR_NONE) {
+		fail_leaving(c, e);
 		return;
 	}
 	LIST_FOR (w, &c->leaving, struct coord_write, node) {
@@ -180,8 +195,49 @@ static void flush_gathered(struct nudge *n)
 
 	if (c->state == COORD_GONE)
 		coord_free(c);
-	else if (!list_empty(&c->gathered))
+	else if (!list_empty(&c->gathered) && !c->queued.p)
 		flush(c);
+}
+
+static void release_requests(struct coord *c, enum kerr e)
+{
+	if (!c->has_queued_requests)
+		return;
+	c->has_queued_requests = false;
+	coord_release(c, e);
+}
+
+static void retry_queued(struct append_waiter *w, struct str unused)
+{
+	struct coord *c = CONTAINER_OF(w, struct coord, queued);
+	bool is_short = c->p->appends.shortage != ERR_OK;
+
+	(void)unused;
+	if (!list_empty(&c->gathered))
+		flush(c);
+	release_requests(c, is_short ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_NONE);
+}
+
+static void fail_queued(struct append_waiter *w, struct partition *p, enum kerr e)
+{
+	struct coord *c = CONTAINER_OF(w, struct coord, queued);
+
+	(void)p;
+	(void)e;
+	if (!list_empty(&c->gathered)) {
+		c->builder.n = 0;
+		move_writes(&c->gathered, &c->leaving);
+		fail_leaving(c, KERR_COORDINATOR_NOT_AVAILABLE);
+	}
+	release_requests(c, KERR_COORDINATOR_NOT_AVAILABLE);
+}
+
+static void wait_for_log(struct coord *c)
+{
+	if (c->queued.p)
+		return;
+	c->queued = (struct append_waiter){ .retry = retry_queued, .fail = fail_queued };
+	append_queue_park(c->p, &c->queued, COMMIT_TIMEOUT_MS);
 }
 
 void coord_write_resume(struct coord *c, struct coord_write *w, int64_t end)
@@ -196,12 +252,18 @@ void coord_write_resume(struct coord *c, struct coord_write *w, int64_t end)
 /* Kafka's clients know three answers of a coordinator that cannot write, and what to do then. */
 static enum kerr append(struct coord *c, int64_t *end)
 {
+	struct batch_builder unfinished = c->builder;
 	size_t n = batch_builder_finish(&c->builder);
 	enum err e = ERR_NOSPACE;
 
 	c->builder.n = 0;
 	if (replica_has_enough(&c->p->replica))
 		e = partition_append_internal(c->p, c->batch, n, end);
+	if (e == ERR_PENDING) {
+		c->builder = unfinished;
+		wait_for_log(c);
+		return COORD_LOG_PENDING;
+	}
 	if (c->batch_cap > BATCH_BYTES_KEPT && c->builder.n == 0)
 		free_batch(c); /* one large group is no habit */
 	if (e == ERR_LIMIT)
@@ -242,6 +304,7 @@ static void overdue(void *arg)
 void coord_write_stop(struct coord *c)
 {
 	timer_clear(c->env, &c->overdue);
+	append_queue_cancel(&c->queued);
 	fail_all(&c->writes, KERR_NOT_COORDINATOR);
 	fail_all(&c->leaving, KERR_NOT_COORDINATOR);
 	fail_all(&c->gathered, KERR_NOT_COORDINATOR);

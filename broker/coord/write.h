@@ -28,7 +28,9 @@ void coord_write(struct coord *, struct coord_write *);
 void coord_write_behind(struct coord *, struct coord_write *);
 bool coord_is_behind(const struct coord *);
 /* A batch of its own, in a producer's transaction: what is added between begin and append, which
- * appends it at once, or cancel.  *end as in coord_write. */
+ * appends it at once, or cancel.  *end as in coord_write.  After COORD_LOG_PENDING nothing was
+ * written: coord_wait lets the request start over when the log is ready. */
+#define COORD_LOG_PENDING KERR_REQUEST_TIMED_OUT
 struct coord_batch {
 	uint8_t *at;
 	size_t cap;

@@ -1,27 +1,24 @@
 /* append.c - appends batches, and rolls segments.
  *
- *   plog_append -> weigh -> must_roll? plog_roll -> write_batches (one writev) -> note_batches
+ *   weigh -> prepare_files (open, roll, preallocate) -> write_batches (one writev) -> note_batches
  *
  * Order matters for what a crash leaves: bytes first, then what we remember of them; a roll creates
  * the new file before it finishes the old one, so there is always a segment to append to.  Syncing
  * is not done here: see flush.c. */
+#include "broker/log/append.h"
+
+#include "broker/log/holes.h"
 #include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
+#include "common/base/crc32c.h"
 
 #define IOV_BATCHES 128 /* of one writev, header and body each */
 
-/* What one plog_append brings, weighed before anything is written. */
-struct incoming {
-	int64_t bytes;
-	int64_t first_offset, last_offset;
-	int64_t max_time_ms;
-};
-
-static enum err weigh(const struct plog *, const struct plog_batch *, int n, struct incoming *);
+static enum err weigh(const struct plog *, const struct plog_batch *, int n, struct append_plan *);
 static enum err bound_unflushed(struct plog *);
-static bool must_roll(struct plog *, const struct incoming *, int64_t now_ms);
-static int64_t next_base(const struct plog *, const struct incoming *);
-static int64_t waited_ms(struct plog *, const struct incoming *, int64_t now_ms);
+static bool must_roll(struct plog *, const struct append_plan *, int64_t now_ms);
+static int64_t next_base(const struct plog *, const struct append_plan *);
+static int64_t waited_ms(struct plog *, const struct append_plan *, int64_t now_ms);
 static enum err write_batches(struct plog *, const struct plog_batch *, int n);
 static void note_batches(struct plog *, const struct plog_batch *, int n);
 static void push_recent(struct plog *, const struct batch *, int64_t at);
@@ -29,49 +26,186 @@ static struct uuid active_id(const struct plog *);
 static enum err resume_index(struct plog *, struct segment *, enum index_kind,
 			     struct index_entry *last);
 
-/* The shard's thread; the writev goes to the page cache and blocks only if the kernel throttles. */
-enum err plog_append(struct plog *l, const struct plog_batch *b, int n, int64_t now_ms,
-		     struct plog_appended *out)
+static void note_time(struct plog *l, int64_t now_ms)
 {
-	struct incoming in;
-	enum err e;
-
-	ASSERT(n > 0);
-	if ((e = plog_check_writable(l)))
-		return e;
-	if ((e = weigh(l, b, n, &in)) != ERR_OK || (e = plog_settle_cut(l)) != ERR_OK)
-		return e;
-	if ((e = plog_use(l, l->n - 1)) != ERR_OK)
-		return plog_fail(l, e);
 	if (now_ms - l->now_ms > BUFFER_GAP_MS)
 		l->n_quick_appends = 0;
 	l->now_ms = now_ms;
 	if (l->lowered_ms == 0)
 		l->lowered_ms = now_ms;
-	*out = (struct plog_appended){ .first_offset = in.first_offset,
-				       .last_offset = in.last_offset };
-	if (must_roll(l, &in, now_ms)) {
-		out->roll_offset = next_base(l, &in);
+}
+
+/* A roll across a wide gap (next_base) was made for batches that then did not come. */
+static bool has_rolled_too_far(struct plog *l, const struct append_plan *in)
+{
+	return plog_active(l)->base > in->first_offset;
+}
+
+static enum err undo_roll(struct plog *l)
+{
+	enum err e = segment_unlink(&l->home, plog_active(l));
+
+	if (e)
+		return plog_fail(l, e);
+	l->n--;
+	l->generation++;
+	l->has_unsynced_cut = true;
+	return (e = plog_activate(l)) ? plog_fail_midway(l, e) : ERR_OK;
+}
+
+static enum err prepare_files(struct plog *l, const struct append_plan *in,
+			      struct plog_appended *out)
+{
+	enum err e;
+
+	if ((has_rolled_too_far(l, in) && (e = undo_roll(l))) || (e = plog_settle_cut(l)))
+		return e;
+	if ((e = plog_use(l, l->n - 1)) != ERR_OK)
+		return plog_fail(l, e);
+	if (must_roll(l, in, in->now_ms)) {
+		out->roll_offset = next_base(l, in);
 		if ((e = plog_roll(l, out->roll_offset)) != ERR_OK)
 			return e;
 		out->rolled = true;
 	}
 	l->is_blank = false;
-	if ((e = plog_preallocate(l, in.bytes, now_ms)) != ERR_OK ||
-	    (e = plog_prepare_buffer(l, in.bytes)) != ERR_OK)
+	if (plog_active(l)->bytes == 0)
+		l->active_id = active_id(l); /* overlayfs has copied an empty file up only now */
+	if ((e = plog_preallocate(l, in->bytes, in->now_ms)))
+		return e;
+	return plog_buffer_lacks_blocks(l, in->bytes) ? plog_reserve_buffers(l) : ERR_OK;
+}
+
+static enum err store_batches(struct plog *l, const struct plog_batch *b,
+			      const struct append_plan *in)
+{
+	enum err e = plog_prepare_buffer(l, in->bytes);
+
+	if (e)
 		return e;
 	if (plog_is_buffering(l))
-		plog_buffer_batches(l, b, n);
-	else if ((e = write_batches(l, b, n)) != ERR_OK)
+		plog_buffer_batches(l, b, in->n_batches);
+	else if ((e = write_batches(l, b, in->n_batches)) != ERR_OK)
 		return e;
 	if (plog_active(l)->bytes == 0) {
 		l->first_time_ms = b[0].view.max_timestamp_ms;
-		l->created_ms = now_ms;
-		l->active_id = active_id(l); /* overlayfs has copied an empty file up only now */
+		l->created_ms = in->now_ms;
 	}
 	if (l->dirty_since_ms == 0)
-		l->dirty_since_ms = now_ms;
-	note_batches(l, b, n);
+		l->dirty_since_ms = in->now_ms;
+	note_batches(l, b, in->n_batches);
+	l->is_prepared = false;
+	return ERR_OK;
+}
+
+static enum err plan_append(struct plog *l, const struct plog_batch *b, int n, int64_t now_ms,
+			    struct append_plan *in, struct plog_appended *out)
+{
+	enum err e;
+
+	ASSERT(n > 0);
+	if ((e = plog_check_writable(l)) || (e = weigh(l, b, n, in)))
+		return e;
+	in->n_batches = n;
+	in->now_ms = now_ms;
+	note_time(l, now_ms);
+	*out = (struct plog_appended){ .first_offset = in->first_offset,
+				       .last_offset = in->last_offset };
+	return ERR_OK;
+}
+
+enum err plog_append(struct plog *l, const struct plog_batch *b, int n, int64_t now_ms,
+		     struct plog_appended *out)
+{
+	struct append_plan in;
+	enum err e;
+
+	if ((e = plan_append(l, b, n, now_ms, &in, out)) || (e = prepare_files(l, &in, out)))
+		return e;
+	e = store_batches(l, b, &in);
+	return l->has_torn_tail && plog_cut_tail(l) == ERR_IO ? plog_fail(l, ERR_IO) : e;
+}
+
+static int64_t count_written(const struct segment *s)
+{
+	return file_count_written(s->file, 0, s->bytes);
+}
+
+static bool probe_tail(struct plog *l, int64_t mono_ms)
+{
+	const struct segment *s = plog_active(l);
+
+	if (mono_ms < l->cached_until_ms)
+		return true;
+	if (!segment_is_end_cached(s->file, count_written(s)))
+		return false;
+	l->cached_until_ms = mono_ms + PAGE_CACHED_MS;
+	return true;
+}
+
+bool plog_is_tail_cached(struct plog *l)
+{
+	return probe_tail(l, env_mono_ms(l->home.env));
+}
+
+static bool needs_preparation(struct plog *l, const struct append_plan *in, int64_t mono_ms)
+{
+	const struct segment *s = plog_active(l);
+
+	if (!s->file || l->has_torn_tail || l->has_unsynced_cut || (in->has_gap && !l->has_holes) ||
+	    (s->bytes > 0 && l->first_time_ms == TIME_UNKNOWN) || has_rolled_too_far(l, in) ||
+	    must_roll(l, in, in->now_ms) || !probe_tail(l, mono_ms))
+		return true;
+	/* An append can do without the rest, which a full disk may refuse: it is tried once. */
+	return !l->is_prepared && (s->bytes == 0 || plog_wants_blocks(l, in->bytes, in->now_ms) ||
+				   plog_buffer_lacks_blocks(l, in->bytes) ||
+				   !segment_can_index(s, &l->writer, in->n_batches, in->bytes));
+}
+
+enum err plog_try_append(struct plog *l, const struct plog_batch *b, int n, int64_t now_ms,
+			 struct append_plan *in, struct plog_appended *out)
+{
+	int64_t mono_ms = env_mono_ms(l->home.env);
+	enum err e = plan_append(l, b, n, now_ms, in, out);
+
+	if (e)
+		return e;
+	if (needs_preparation(l, in, mono_ms))
+		return ERR_PENDING;
+	/* These two only keep their accounts here. */
+	if ((e = plog_use(l, l->n - 1)) || (!plog_wants_blocks(l, in->bytes, now_ms) &&
+					    (e = plog_preallocate(l, in->bytes, now_ms))))
+		return e;
+	out->roll_offset = plog_active(l)->base;
+	out->rolled = out->roll_offset > l->end;
+	l->writer.must_not_wait = true;
+	e = store_batches(l, b, in);
+	l->writer.must_not_wait = false;
+	if (!e && !plog_is_buffering(l))
+		l->cached_until_ms = mono_ms + PAGE_CACHED_MS;
+	return e;
+}
+
+enum err plog_prepare_append(struct plog *l, const struct append_plan *in,
+			     struct plog_appended *out)
+{
+	enum err e = plog_check_writable(l);
+	struct segment *s;
+
+	out->rolled = false;
+	if (e || (in->has_gap && (e = plog_expect_holes(l))))
+		return e;
+	e = prepare_files(l, in, out);
+	/* A roll across a wide gap is reported by the append that closes the gap. */
+	out->rolled = out->rolled && out->roll_offset == l->end;
+	if (e)
+		return e;
+	s = plog_active(l);
+	segment_prepare_indexes(&l->home, s, &l->writer, in->n_batches, in->bytes);
+	if (s->bytes > 0)
+		s->file->ops->warm(s->file, count_written(s) - 1, 1);
+	l->cached_until_ms = env_mono_ms(l->home.env) + PAGE_CACHED_MS;
+	l->is_prepared = true;
 	return ERR_OK;
 }
 
@@ -132,6 +266,17 @@ bool plog_is_there(const struct plog *l)
 	return uuid_is_zero(l->active_id) || uuid_eq(active_id(l), l->active_id);
 }
 
+/* Not from env->prng, which belongs to the shard: this runs in jobs. */
+static int64_t choose_jitter_ms(const struct plog *l, int64_t base)
+{
+	struct prng prng;
+
+	if (l->config.segment_jitter_ms <= 0)
+		return 0;
+	prng_seed(&prng, (uint64_t)crc32c(0, l->dir, strlen(l->dir)) << 32 ^ (uint64_t)base);
+	return (int64_t)prng_below(&prng, (uint64_t)l->config.segment_jitter_ms);
+}
+
 /* The last entry of each index tells the writer where to go on. */
 enum err plog_activate(struct plog *l)
 {
@@ -156,10 +301,9 @@ enum err plog_activate(struct plog *l)
 	}
 	l->first_time_ms = TIME_UNKNOWN;
 	l->created_ms = 0;
-	l->jitter_ms = 0;
-	if (l->config.segment_jitter_ms > 0)
-		l->jitter_ms = (int64_t)prng_below(&l->home.env->prng,
-						   (uint64_t)l->config.segment_jitter_ms);
+	l->jitter_ms = choose_jitter_ms(l, s->base);
+	l->is_prepared = false;
+	l->cached_until_ms = 0;
 	return ERR_OK;
 }
 
@@ -179,16 +323,19 @@ static enum err resume_index(struct plog *l, struct segment *s, enum index_kind 
 
 /* Offsets must ascend from the log end without regard to who gave them: the leader's own or, on a
  * follower, those of the leader's batches. */
-static enum err weigh(const struct plog *l, const struct plog_batch *b, int n, struct incoming *in)
+static enum err weigh(const struct plog *l, const struct plog_batch *b, int n,
+		      struct append_plan *in)
 {
 	int64_t next = l->end;
 
-	*in = (struct incoming){ .first_offset = b[0].view.base_offset, .max_time_ms = TIME_NONE };
+	*in = (struct append_plan){ .first_offset = b[0].view.base_offset,
+				    .max_time_ms = TIME_NONE };
 	for (int i = 0; i < n; i++) {
 		const struct batch *v = &b[i].view;
 
 		if (v->base_offset < next || v->size < BATCH_HEADER_BYTES)
 			return ERR_INVALID;
+		in->has_gap |= v->base_offset > next;
 		next = batch_last_offset(v) + 1;
 		in->bytes += v->size;
 		in->max_time_ms = i64_max(in->max_time_ms, v->max_timestamp_ms);
@@ -202,7 +349,7 @@ static enum err weigh(const struct plog *l, const struct plog_batch *b, int n, s
 /* Kafka's UnifiedLog.maybeRoll: by bytes, by age, by a full index, and where an offset would no
  * longer fit the index's 32 bits.  All batches of one append go to one segment, so that the
  * producer state before them is the state at the roll. */
-static bool must_roll(struct plog *l, const struct incoming *in, int64_t now_ms)
+static bool must_roll(struct plog *l, const struct append_plan *in, int64_t now_ms)
 {
 	struct segment *s = plog_active(l);
 	int64_t slots = l->config.segment_index_bytes;
@@ -218,14 +365,14 @@ static bool must_roll(struct plog *l, const struct incoming *in, int64_t now_ms)
 }
 
 /* A hole before the batches belongs to the new segment (holes.c), if there is room for it. */
-static int64_t next_base(const struct plog *l, const struct incoming *in)
+static int64_t next_base(const struct plog *l, const struct append_plan *in)
 {
 	return in->last_offset - l->end > INT32_MAX ? in->first_offset : l->end;
 }
 
 /* By the records' timestamps where they have some, as in Kafka: replaying old data rolls by its
  * age. */
-static int64_t waited_ms(struct plog *l, const struct incoming *in, int64_t now_ms)
+static int64_t waited_ms(struct plog *l, const struct append_plan *in, int64_t now_ms)
 {
 	struct segment *s = plog_active(l);
 
@@ -272,9 +419,8 @@ static enum err write_batches(struct plog *l, const struct plog_batch *b, int n)
 		return ERR_OK;
 	/* A full disk must leave no half batch behind: the next append goes to the same place. */
 	l->room = (struct prealloc){ 0 };
-	if (e == ERR_NOSPACE && plog_cut_tail(l) != ERR_IO)
-		return ERR_NOSPACE;
-	return plog_fail(l, ERR_IO);
+	l->has_torn_tail = e == ERR_NOSPACE;
+	return l->has_torn_tail ? e : plog_fail(l, ERR_IO);
 }
 
 static void note_batches(struct plog *l, const struct plog_batch *b, int n)

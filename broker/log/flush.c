@@ -156,7 +156,8 @@ static enum err settle(struct plog *l, const struct plog_flush *f)
 		if (!s->dirty && i < l->n - 1)
 			segment_close(s);
 	}
-	return plog_fail(l, plog_forget_lowered(l, false));
+	/* A shard leaves this to plog_catch_up. */
+	return l->files.home ? ERR_OK : plog_fail(l, plog_forget_lowered(l, false));
 }
 
 enum err plog_sync_segment(struct segment *s)

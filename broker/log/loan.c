@@ -22,7 +22,10 @@ struct plog *plog_lend(struct plog *l)
 	struct log_loan *loan = mem_alloc(sizeof(*loan));
 
 	ASSERT(!plog_is_lent(l));
-	*loan = (struct log_loan){ l, l->files.home, l->start, plog_durable_end(l) };
+	*loan = (struct log_loan){ l, l->files.home, l->start, plog_durable_end(l), l->files.n };
+	if (loan->budget)
+		loan->budget->n_lent += loan->n_files;
+	l->cached_until_ms = 0;
 	open_files_leave(&l->files);
 	*s = (struct plog){ .home = { .env = l->home.env, .dir = s->dir, .loan = loan },
 			    .config = l->config,
@@ -51,8 +54,10 @@ struct plog *plog_take_back(struct plog *s)
 	plog_set_config(l, &s->config);
 	if (s->start > loan->start)
 		l->start = i64_max(l->start, i64_min(s->start, l->end));
-	if (loan->budget)
+	if (loan->budget) {
+		loan->budget->n_lent -= loan->n_files;
 		open_files_join(loan->budget, &l->files);
+	}
 	plog_drop(s);
 	mem_free(loan);
 	return l;

@@ -1,4 +1,5 @@
 /* log.c - opens a log, closes the files of an idle one, and closes it. */
+#include "broker/log/append.h"
 #include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
 
@@ -57,25 +58,56 @@ bool plog_sleep(struct plog *l)
 		l->recent = NULL;
 		l->n_recent = l->recent_head = 0;
 	}
+	return plog_close_clean_files(l);
+}
+
+bool plog_close_clean_files(struct plog *l)
+{
 	for (int32_t i = 0; i < l->n; i++)
-		if (i == l->n - 1 ? is_clean : !l->v[i].dirty || l->failed)
+		if (!l->v[i].dirty || l->failed)
 			segment_close(&l->v[i]);
 	return l->files.n == 0;
+}
+
+static bool has_index_tails(const struct plog *l)
+{
+	const struct index_tail *tails = l->writer.tails;
+
+	return tails && (tails[INDEX_OFFSET].n > 0 || tails[INDEX_TIME].n > 0);
+}
+
+bool plog_must_write_to_sleep(const struct plog *l)
+{
+	return (!l->v[l->n - 1].dirty || l->failed) &&
+	       (l->room.is_real || (l->is_marked && !l->flush && !l->owes_rewrite) ||
+		has_index_tails(l));
+}
+
+void plog_cancel_closing(struct plog *l)
+{
+	open_files_flushed(&l->files);
+}
+
+bool plog_owes_rewrite(const struct plog *l)
+{
+	return l->owes_rewrite;
+}
+
+/* A flush that is under way would claim to have synced the removal of the point. */
+enum err plog_catch_up(struct plog *l)
+{
+	enum err e;
+
+	if ((e = plog_check_writable(l)) || (e = plog_write_buffer(l)) ||
+	    (e = plog_settle_cut(l)) || (e = plog_rewrite(l)))
+		return e;
+	return l->flush && l->flush->is_unnamed ? ERR_OK
+						: plog_fail(l, plog_forget_lowered(l, false));
 }
 
 bool plog_sleeps(const struct plog *l)
 {
 	return l->files.n == 0 && !l->rolled_unflushed;
-}
-
-static bool close_files(struct files_user *u)
-{
-	return plog_sleep(CONTAINER_OF(u, struct plog, files));
-}
-
-void plog_files_init(struct open_files *of, int32_t n_max, void (*flush)(struct files_user *))
-{
-	open_files_init(of, n_max, close_files, flush);
 }
 
 void plog_share_files(struct plog *l, struct open_files *of, void *owner)
@@ -100,10 +132,7 @@ void plog_moved(struct plog *l, const char *dir)
 /* A start that made the indexes anew left them in memory, whatever was flushed since. */
 static bool has_unwritten_entries(const struct plog *l)
 {
-	const struct index_tail *tails = l->writer.tails;
-
-	return (tails && (tails[INDEX_OFFSET].n > 0 || tails[INDEX_TIME].n > 0)) ||
-	       l->writer.last_time_ms < l->v[l->n - 1].max_time_ms;
+	return has_index_tails(l) || l->writer.last_time_ms < l->v[l->n - 1].max_time_ms;
 }
 
 /* Writes all that a closed log has, but syncs none of it. */

@@ -1,7 +1,7 @@
 /* log.h - one partition's log: segments and indexes in Kafka's on-disk format.
  *
- * Owned by one partition, used on its shard's thread.  Calls may block on the page cache only;
- * what blocks on the device (flush, open, close) is marked and is run from a job.  The log knows
+ * Owned by one partition.  Its shard only reads and writes cached pages of open files (append.h);
+ * for any call that can wait for the device, a job borrows the whole log (loan.h).  The log knows
  * offsets, timestamps and bytes; it knows nothing of replication: the caller says up to which
  * offset a reader may see.  The caller keeps epochs and producers: epoch_file.h, producer_file.h.
  *
@@ -98,7 +98,8 @@ void plog_set_config(struct plog *, const struct plog_config *);
  * writev, for all n (one per 128 batches).  now_ms decides the age of segments whose records have
  * no timestamps.  All n go to one segment: a roll happens before the first of them.
  * ERR_NOSPACE: nothing was appended.  ERR_INVALID: offsets do not ascend from log_end.
- * ERR_LIMIT: no segment can hold all n (2 GiB, 2^31 offsets); append them one by one. */
+ * ERR_LIMIT: no segment can hold all n (2 GiB, 2^31 offsets); append them one by one.
+ * Blocks; a shard uses plog_try_append. */
 struct plog_batch {
 	const uint8_t *header;  /* BATCH_HEADER_BYTES */
 	const uint8_t *body;    /* what follows the header */
@@ -171,12 +172,9 @@ enum err plog_flush_end(struct plog *, struct plog_flush *);
 /* ---- the shard's budget of open files (open_files.h) ----------------------------------------- */
 
 /* Closes what needs no flush first, and forgets what an idle log need not know; the next call
- * opens what it needs.  False: a flush must come before the rest. */
+ * opens what it needs.  False: a flush must come before the rest.  May block (append.h). */
 bool plog_sleep(struct plog *);
 bool plog_sleeps(const struct plog *); /* no file is open, so there is nothing to flush either */
-/* The budget of a shard for the files of its logs, see open_files.h.  flush: a log_flush of
- * plog_owner shall begin soon, because its files are to be closed. */
-void plog_files_init(struct open_files *, int32_t n_max, void (*flush)(struct files_user *));
 void plog_share_files(struct plog *, struct open_files *, void *owner); /* until it is closed */
 void *plog_owner(const struct files_user *);
 /* Now and then: indexes are opened again when needed. */

@@ -69,15 +69,27 @@ static bool give_up(struct files_user *u, bool may_flush)
 	count(u);
 	if (is_all)
 		list_remove(&u->node);
-	if (is_all || !may_flush || of->n_asked >= FILES_FLUSHES_MAX)
+	if (is_all || u->is_asked || !may_flush || of->n_asked >= FILES_FLUSHES_MAX)
 		return is_all;
+	open_files_note_closing(u);
+	of->flush(u);
+	return false;
+}
+
+void open_files_note_closing(struct files_user *u)
+{
+	struct open_files *of = u->home;
+
 	u->is_asked = true;
 	of->n_asked++;
 	of->n_leaving += u->n_counted;
 	list_remove(&u->node);
 	list_push_back(&of->asked, &u->node);
-	of->flush(u);
-	return false;
+}
+
+void open_files_make_room(struct open_files *of)
+{
+	make_room(of, of->n_max, NULL);
 }
 
 /* Who was used meanwhile keeps them, if there is room. */
@@ -99,29 +111,37 @@ void open_files_flushed(struct files_user *u)
 		(void)give_up(u, false);
 }
 
-bool open_files_squeeze(struct files_user *u)
+static bool lower_budget(struct open_files *of, const struct files_user *u)
 {
-	struct open_files *of = u->home;
-	int32_t n;
+	int32_t n = of->n;
 
-	if (!of)
-		return false;
-	n = of->n;
 	of->n_max = i32_max(FILES_MIN, i32_min(of->n_max, n - n / SQUEEZE_PART - 1));
 	make_room(of, of->n_max, u);
 	return of->n < n;
 }
 
+bool open_files_squeeze(struct files_user *u)
+{
+	return u->home && lower_budget(u->home, u);
+}
+
+bool open_files_reclaim(struct open_files *of)
+{
+	return lower_budget(of, NULL) || of->n_asked > 0;
+}
+
 /* The limit of a running process may be changed from outside. */
 void open_files_tick(struct open_files *of, int32_t n_limit)
 {
+	int32_t n_left = of->n; /* a user that cannot be flushed returns to the list at once */
+
 	of->tick++;
 	of->n_limit = i32_max(n_limit, FILES_MIN);
 	of->n_max = i32_min(of->n_limit, of->n_max + of->n_max / SQUEEZE_PART);
 	LIST_FOR (u, &of->users, struct files_user, node) {
 		int64_t idle = of->tick - u->used;
 
-		if (idle < FILES_IDLE_TICKS)
+		if (idle < FILES_IDLE_TICKS || n_left-- == 0)
 			break;
 		(void)give_up(u, idle >= FILES_DIRTY_TICKS);
 	}

@@ -32,6 +32,7 @@ struct open_files {
 	int32_t n_max;     /* n_limit, less after a squeeze: it comes back by and by */
 	int32_t n_limit;
 	int32_t n_asked, n_leaving; /* users; the descriptors that they will close */
+	int32_t n_lent; /* descriptors of logs that jobs have borrowed; not part of n */
 	int64_t tick;
 	/* Closes what needs no flush; false: there is more. */
 	bool (*close)(struct files_user *);
@@ -44,9 +45,14 @@ void open_files_init(struct open_files *, int32_t n_max, bool (*close)(struct fi
 /* After whatever may have opened or closed files of this user: others make room for it. */
 void open_files_use(struct files_user *);
 void open_files_flushed(struct files_user *); /* however it ended */
+/* From close(): a job will close the rest.  open_files_leave or open_files_flushed follows. */
+void open_files_note_closing(struct files_user *);
+void open_files_make_room(struct open_files *); /* if there are too many */
 /* No descriptor was left in the process: closes a part of those unused longest, but not the
  * user's.  False: nobody has any to give. */
 bool open_files_squeeze(struct files_user *);
+/* The same after a job has met the shortage.  True also if files are about to be closed. */
+bool open_files_reclaim(struct open_files *);
 void open_files_tick(struct open_files *, int32_t n_limit); /* once a second */
 void open_files_join(struct open_files *, struct files_user *);
 void open_files_leave(struct files_user *); /* nobody's from now on; twice is fine */

@@ -38,11 +38,28 @@ static enum err reserve(struct plog *l, int64_t n)
 	return plog_fail(l, e == ERR_NOSPACE ? plog_release_prealloc(l) : e);
 }
 
+static bool grows_fast(const struct plog *l, int64_t end, int64_t now_ms)
+{
+	const struct prealloc *r = &l->room;
+	int64_t took_ms = now_ms - r->since_ms;
+
+	return r->end > 0 && took_ms >= 0 && took_ms <= (end - r->from) / stretch_min(l) * PACE_MS;
+}
+
+bool plog_wants_blocks(const struct plog *l, int64_t bytes, int64_t now_ms)
+{
+	const struct segment *s = &l->v[l->n - 1];
+
+	return s->bytes + bytes > l->room.end && s->file->ops->reserve &&
+	       ((l->config.preallocate && s->bytes == 0) ||
+		grows_fast(l, s->bytes + bytes, now_ms));
+}
+
 enum err plog_preallocate(struct plog *l, int64_t bytes, int64_t now_ms)
 {
 	struct segment *s = plog_active(l);
 	struct prealloc *r = &l->room;
-	int64_t end = s->bytes + bytes, min = stretch_min(l), n = min, took_ms;
+	int64_t end = s->bytes + bytes, min = stretch_min(l), n = min;
 	bool is_fast;
 
 	if (end <= r->end || !s->file->ops->reserve)
@@ -52,8 +69,7 @@ enum err plog_preallocate(struct plog *l, int64_t bytes, int64_t now_ms)
 		r->end = l->config.segment_bytes;
 		return reserve(l, r->end);
 	}
-	took_ms = now_ms - r->since_ms;
-	is_fast = r->end > 0 && took_ms >= 0 && took_ms <= (end - r->from) / min * PACE_MS;
+	is_fast = grows_fast(l, end, now_ms);
 	if (is_fast)
 		n = i64_min(i64_max(s->bytes / 2, min), STRETCH_MAX);
 	n = i64_max(bytes, i64_min(n, l->config.segment_bytes - s->bytes));
@@ -66,16 +82,11 @@ enum err plog_preallocate(struct plog *l, int64_t bytes, int64_t now_ms)
 	return reserve(l, n);
 }
 
-enum err plog_ensure_blocks(struct plog *l, int64_t bytes, int64_t step)
+enum err plog_reserve_blocks(struct plog *l, int64_t bytes)
 {
-	struct segment *s = plog_active(l);
-	int64_t end = s->bytes + bytes;
-	enum err e;
-
-	if (end > l->room.reserved_end && s->file->ops->reserve &&
-	    can_spare(l, step, PART_OF_FREE) && (e = reserve(l, step)))
-		return e;
-	return end <= l->room.reserved_end ? ERR_OK : ERR_NOSPACE;
+	return plog_active(l)->file->ops->reserve && can_spare(l, bytes, PART_OF_FREE)
+		       ? reserve(l, bytes)
+		       : ERR_OK;
 }
 
 /* Whole pieces only: the page that the next append goes on in must not be on its way. */

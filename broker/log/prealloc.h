@@ -29,8 +29,8 @@ struct writeback_chunk {
 };
 
 must_check enum err plog_preallocate(struct plog *, int64_t bytes, int64_t now_ms); /* to append */
-/* Preallocates `step` bytes, unless the next `bytes` have blocks.  ERR_NOSPACE: none to spare. */
-must_check enum err plog_ensure_blocks(struct plog *, int64_t bytes, int64_t step);
+bool plog_wants_blocks(const struct plog *, int64_t bytes, int64_t now_ms); /* that would block */
+must_check enum err plog_reserve_blocks(struct plog *, int64_t bytes); /* if the disk has them */
 /* For files->write_back, in a job.  False: there is none yet. */
 bool plog_take_chunk(struct plog *, struct writeback_chunk *out);
 /* What is left of it: at a roll, a close, and when nobody has written for a while. */

@@ -8,6 +8,7 @@
  * one had a moment ago (a topic created anew, a replica moved away and back).  A flush removes it
  * once the checkpoint must have followed (a minute of appends later), a clean close at once.  Kafka
  * ignores the file. */
+#include "broker/log/append.h"
 #include "broker/log/format/small_file.h"
 #include "broker/log/state.h"
 #include "common/base/mark.h"
@@ -98,9 +99,14 @@ static enum err read_point(struct env *env, const char *dir, int64_t *point)
 	return ERR_OK;
 }
 
+bool plog_has_stale_point(const struct plog *l)
+{
+	return l->is_lowered && l->now_ms - l->lowered_ms > CHECKPOINTED_MS;
+}
+
 enum err plog_forget_lowered(struct plog *l, bool now)
 {
-	if (!l->is_lowered || (!now && l->now_ms - l->lowered_ms <= CHECKPOINTED_MS))
+	if (!l->is_lowered || (!now && !plog_has_stale_point(l)))
 		return ERR_OK;
 	l->is_lowered = false;
 	l->names_changed = true;

@@ -234,12 +234,57 @@ static void show_indexes(const struct segment_home *home, struct segment *s)
 			index_close(&s->index[kind]);
 }
 
+bool segment_is_end_cached(struct file *f, int64_t end)
+{
+	return end == 0 || !f->ops->is_warm || f->ops->is_warm(f, end - 1, 1);
+}
+
+static bool is_index_cached(const struct index *ix)
+{
+	return ix->file &&
+	       segment_is_end_cached(ix->file, (int64_t)ix->n_file * index_entry_bytes(ix->kind));
+}
+
+static bool may_overflow_tail(const struct index *ix, const struct segment_writer *w,
+			      int32_t n_batches, int64_t bytes)
+{
+	int64_t room;
+
+	if (!ix->tail || ix->broken)
+		return false;
+	room = INDEX_TAIL_BYTES / index_entry_bytes(ix->kind) - (int64_t)ix->tail->n;
+	return n_batches > room && w->since_entry_bytes + bytes > (room + 1) * w->interval_bytes;
+}
+
+bool segment_can_index(const struct segment *s, const struct segment_writer *w, int32_t n_batches,
+		       int64_t bytes)
+{
+	for (const struct index *ix = s->index; ix < s->index + INDEX_KINDS; ix++)
+		if (may_overflow_tail(ix, w, n_batches, bytes) && !is_index_cached(ix))
+			return false;
+	return true;
+}
+
+void segment_prepare_indexes(const struct segment_home *home, struct segment *s,
+			     const struct segment_writer *w, int32_t n_batches, int64_t bytes)
+{
+	if (s->bytes == 0)
+		show_indexes(home, s);
+	for (struct index *ix = s->index; ix < s->index + INDEX_KINDS; ix++) {
+		enum err e;
+
+		if (may_overflow_tail(ix, w, n_batches, bytes) &&
+		    (e = open_index(home, s, ix->kind, true)) != ERR_NOFILES)
+			ix->broken = e != ERR_OK || index_write_tail(ix) != ERR_OK;
+	}
+}
+
 /* The entry names the last offset of the batch that begins at `at`, as Kafka's does. */
 void segment_note(const struct segment_home *home, struct segment *s, struct segment_writer *w,
 		  const struct batch *view, int64_t at)
 {
 	ASSERT(s->max_time_ms != TIME_UNKNOWN);
-	if (at == 0)
+	if (at == 0 && !w->must_not_wait)
 		show_indexes(home, s);
 	if (batch_newest_ms(view) > s->max_time_ms) {
 		s->max_time_ms = view->max_timestamp_ms;
@@ -425,6 +470,8 @@ static bool add_entry(const struct segment_home *home, struct segment *s, struct
 	if (!ix->tail)
 		take_tails(s, w);
 	if (index_tail_full(ix)) {
+		if (w->must_not_wait && !is_index_cached(ix))
+			return false;
 		e = open_index(home, s, kind, true);
 		if (e == ERR_NOFILES)
 			return false;

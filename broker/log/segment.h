@@ -46,6 +46,7 @@ struct segment_writer {
 	int64_t interval_bytes;    /* index.interval.bytes */
 	int64_t since_entry_bytes; /* appended since the last offset entry */
 	int64_t last_time_ms;      /* timestamp of the last time entry */
+	bool must_not_wait;        /* an entry that would wait for the disk is left out */
 };
 
 void segment_path(char out[SEGMENT_PATH_MAX], const struct segment_home *, int64_t base,
@@ -73,6 +74,13 @@ must_check enum err segment_spill(const struct segment_home *, struct segment *,
 				  struct segment_writer *);
 void segment_note(const struct segment_home *, struct segment *, struct segment_writer *,
 		  const struct batch *view, int64_t at);
+bool segment_is_end_cached(struct file *, int64_t end); /* a write at `end` reads no page */
+/* Can these batches get their index entries without a wait?  They can after the second call, which
+ * blocks, unless descriptors are short. */
+bool segment_can_index(const struct segment *, const struct segment_writer *, int32_t n_batches,
+		       int64_t bytes);
+void segment_prepare_indexes(const struct segment_home *, struct segment *,
+			     const struct segment_writer *, int32_t n_batches, int64_t bytes);
 /* ERR_NOFILES: segment_finish would find no descriptor for an index.  Opens them otherwise. */
 must_check enum err segment_may_finish(const struct segment_home *, struct segment *);
 /* Writes the last time entry and the tails; on return both index files exist and are whole, or

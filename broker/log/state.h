@@ -48,6 +48,7 @@ struct log_loan {
 	struct plog *log;
 	struct open_files *budget; /* that the log rejoins; may be NULL */
 	int64_t start, durable_end; /* when it was lent */
+	int32_t n_files;            /* the same */
 };
 
 enum plog_failure {
@@ -70,6 +71,7 @@ struct plog {
 	int64_t first_time_ms; /* max timestamp of the active segment's first batch; TIME_UNKNOWN */
 	int64_t created_ms;    /* wall clock of its first append; 0: none yet */
 	int64_t jitter_ms;     /* taken off segment.ms for this segment */
+	int64_t cached_until_ms; /* monotonic: until then its last page is not probed */
 
 	struct recent_batch *recent; /* a ring: oldest at recent_head; NULL while there is none */
 	uint32_t recent_head, n_recent;
@@ -88,6 +90,7 @@ struct plog {
 	bool owes_rewrite;  /* a full disk kept the start from writing again what it scanned */
 	bool is_marked;  /* the file of sync_marker.c was left for the next flush */
 	uint8_t n_quick_appends; /* small ones in a row (journal/append_buffer.h) */
+	bool is_prepared; /* by plog_prepare_append, for the next append */
 	bool is_blank;   /* nothing was ever written to it */
 	bool is_unnamed; /* its directory's own name was not synced since it was opened */
 	int64_t dirty_since_ms; /* now_ms of the oldest append not flushed; 0: none */

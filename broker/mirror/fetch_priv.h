@@ -52,6 +52,7 @@ struct mirror_partition {
 	enum fetch_place place;
 	struct list queue;        /* in the list of its place */
 	struct source_link *link; /* while ranging or fetching */
+	struct append_waiter queued; /* while it rests because of its log */
 	int64_t wake_ms, backoff_ms, ranged_ms, stopped_ms;
 	int32_t epoch_needed; /* while raising: the leader epoch must be higher */
 	bool is_out_of_range; /* the copier waits for the range; otherwise only the lag does */

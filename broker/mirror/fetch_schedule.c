@@ -99,6 +99,7 @@ void fetch_leave_place(struct mirror_partition *mp)
 {
 	if (mp->place == PLACE_FETCHING)
 		link_leave(mp);
+	append_queue_cancel(&mp->queued);
 	list_remove(&mp->queue);
 	mp->place = PLACE_NONE;
 	mp->link = NULL;
@@ -162,11 +163,19 @@ void fetcher_fail_queue(struct fetcher *f, struct list *queue, const char *probl
 
 /* ---- changing the log ------------------------------------------------------------------------ */
 
+static void resume_copying(struct append_waiter *, struct str records);
+
 /* The log did not take the change now. */
 static void wait_for_log(struct mirror_partition *mp, enum mirrored_result result)
 {
 	if (!mp->partition)
 		return;
+	if (result == MIRRORED_PENDING) {
+		fetch_rest(mp, SURVEY_MS);
+		mp->queued.retry = resume_copying;
+		append_queue_park(mp->partition, &mp->queued, 0);
+		return;
+	}
 	copier_note_wait(&mp->copier,
 			 result == MIRRORED_BUSY   ? COPIER_WAITS_FOR_REPLICAS
 			 : result == MIRRORED_FULL ? COPIER_WAITS_FOR_SPACE
@@ -245,10 +254,11 @@ static void refuse_batch(struct mirror_partition *mp, struct str records, const 
 static bool append_records(struct mirror_partition *mp, struct str records)
 {
 	int64_t end = mirrored_get_position(mp->partition);
-	struct mirrored_append done;
+	struct mirrored_append done = { .result = MIRRORED_PENDING, .newest_timestamp_ms = -1 };
 	struct copy_view view;
 
-	mirrored_append(mp->partition, records, &done);
+	if (append_queue_admits(mp->partition, &mp->queued))
+		mirrored_append(mp->partition, records, &done);
 	mp->fetcher->copied_bytes += done.bytes;
 	if (!mp->partition)
 		return false;
@@ -266,7 +276,21 @@ static bool append_records(struct mirror_partition *mp, struct str records)
 		refuse_batch(mp, records, done.text);
 	else if (done.result != MIRRORED_OK)
 		wait_for_log(mp, done.result);
+	if (mp->queued.p)
+		append_queue_keep(&mp->queued, records);
 	return done.result == MIRRORED_OK;
+}
+
+/* The step is repeated at once, while the log is prepared or its shortage is known. */
+static void resume_copying(struct append_waiter *w, struct str records)
+{
+	struct mirror_partition *mp = CONTAINER_OF(w, struct mirror_partition, queued);
+
+	fetcher_wake_at(mp->fetcher, 0);
+	if (records.n == 0 && mp->partition->appends.shortage)
+		wait_for_log(mp, MIRRORED_FULL);
+	else if (records.n == 0 || fetch_is_idle(mp) || append_records(mp, records))
+		fetch_schedule(mp);
 }
 
 static void continue_fetching(struct mirror_partition *mp)

@@ -259,6 +259,7 @@ static struct partition *partition_new(struct shard *s, const struct image_topic
 	list_init(&p->to_journal);
 	list_init(&p->in_journal);
 	list_init(&p->changes);
+	append_queue_init(p);
 	list_init(&p->saves);
 	list_init(&p->waits);
 	list_init(&p->watches);

@@ -65,6 +65,7 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	timer_init(&s->lag_timer, on_lag_timer, s);
 	maintenance_init(s);
 	flushing_init(s);
+	append_queue_init_shard(s);
 	s->dynamic = b->conf->dynamic;
 	if (id == 0)
 		atomic_store(&b->free_bytes_min, s->dynamic.free_bytes_min);

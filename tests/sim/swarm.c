@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "tests/sim/faults/loans.h"
 #include "tests/sim/workload/balancing.h"
 #include "tests/sim/workload/committer.h"
 #include "tests/sim/faults/full_disks.h"
@@ -14,6 +15,7 @@
 #include "tests/sim/workload/txn_client.h"
 
 #define COLD_AFTER_US 2000000 /* in every other seed */
+#define LOAN_SEEDS 3          /* one seed in so many borrows logs */
 #define SECOND 1000000
 #define HOUR_MS 3600000
 #define WHY_BYTES 200
@@ -529,6 +531,8 @@ void swarm_run(const struct swarm *s, const struct schedule *faults, struct clus
 	world_run(c->world, SECOND);
 	ASSERT(c->world->now_us == SWARM_FAULTS_FROM_US);
 	retention_begin(s, c);
+	if (s->seed % LOAN_SEEDS == 0)
+		loans_begin(c);
 	nemesis_begin(s, faults, c);
 	world_run(c->world, s->safety_us);
 	story_tell(c->world, "---- the faults end; everything must come together ----");

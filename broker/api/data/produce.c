@@ -175,6 +175,7 @@ static void send_calls(struct req *q)
 		c->timeout_ms = in->timeout_ms;
 		c->transactional_id = in->transactional_id;
 		c->version = q->head.api_version;
+		c->is_throttled = &q->is_throttled;
 		c->arg = q;
 		w->n_out++;
 		if (n_calls == 1)

@@ -239,6 +239,10 @@ void coord_change_go_in_txn(struct coord_change *c, struct coord_batch *aside, i
 		e = coord_batch_append(at, aside, producer_id, producer_epoch, &end);
 	else
 		coord_batch_cancel(at, aside);
+	if (e == COORD_LOG_PENDING) {
+		c->ask = NULL;
+		coord_wait(at, ask);
+	}
 	if (e != KERR_NONE || c->n == 0) {
 		finish(c, e);
 		return;

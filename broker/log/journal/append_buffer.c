@@ -29,15 +29,37 @@ enum err plog_stop_buffering(struct plog *l)
 	return plog_write_buffer(l);
 }
 
+static bool suits_buffer(const struct plog *l, int64_t bytes)
+{
+	return bytes <= l->config.buffer_bytes / APPENDS_PER_BUFFER_MIN && plog_may_buffer(l);
+}
+
+static bool fits_buffer(const struct plog *l, int64_t bytes)
+{
+	return plog_is_buffering(l) && bytes <= buffered_file_get_space(l->v[l->n - 1].file);
+}
+
+bool plog_buffer_lacks_blocks(const struct plog *l, int64_t bytes)
+{
+	return l->n_quick_appends >= BUFFER_AFTER_APPENDS && suits_buffer(l, bytes) &&
+	       !fits_buffer(l, bytes) &&
+	       l->v[l->n - 1].bytes + l->config.buffer_bytes > l->room.reserved_end;
+}
+
+enum err plog_reserve_buffers(struct plog *l)
+{
+	return plog_reserve_blocks(l, (int64_t)BUFFERS_PREALLOCATED * l->config.buffer_bytes);
+}
+
 enum err plog_prepare_buffer(struct plog *l, int64_t bytes)
 {
 	struct segment *s = plog_active(l);
 	int32_t capacity = l->config.buffer_bytes;
 	enum err e;
 
-	if (bytes > capacity / APPENDS_PER_BUFFER_MIN || !plog_may_buffer(l))
+	if (!suits_buffer(l, bytes))
 		return plog_stop_buffering(l);
-	if (plog_is_buffering(l) && bytes <= buffered_file_get_space(s->file))
+	if (fits_buffer(l, bytes))
 		return ERR_OK;
 	if ((e = plog_write_buffer(l)))
 		return e;
@@ -45,9 +67,8 @@ enum err plog_prepare_buffer(struct plog *l, int64_t bytes)
 		l->n_quick_appends++;
 		return ERR_OK;
 	}
-	e = plog_ensure_blocks(l, capacity, (int64_t)BUFFERS_PREALLOCATED * capacity);
-	if (e)
-		return e == ERR_NOSPACE ? plog_stop_buffering(l) : e;
+	if (s->bytes + capacity > l->room.reserved_end)
+		return plog_stop_buffering(l);
 	MARK(appends_are_buffered);
 	s->file = buffered_file_wrap(s->file, s->bytes, capacity);
 	return ERR_OK;

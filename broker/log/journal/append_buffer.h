@@ -18,6 +18,9 @@ must_check enum err plog_write_buffer(struct plog *);
 /* The same, and the next appends go directly to the file. */
 must_check enum err plog_stop_buffering(struct plog *);
 
+/* An append of `bytes` would begin a buffer, if its blocks were preallocated. */
+bool plog_buffer_lacks_blocks(const struct plog *, int64_t bytes);
+must_check enum err plog_reserve_buffers(struct plog *); /* blocks */
 /* For plog_append: afterwards the log has a buffer with space for `bytes`, or none. */
 must_check enum err plog_prepare_buffer(struct plog *, int64_t bytes);
 void plog_buffer_batches(struct plog *, const struct plog_batch *, int n);

@@ -1,6 +1,7 @@
 /* log_journal.c - see log_journal.h. */
 #include "broker/log/journal/log_journal.h"
 
+#include "broker/log/append.h"
 #include "broker/log/format/small_file.h"
 #include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
@@ -16,8 +17,9 @@ struct log_journal {
 	int64_t base;   /* of the segment that the id is good for */
 	int64_t at;     /* its bytes are durable up to here */
 	int64_t durable_end;
-	bool is_enrolled;  /* the id is known to be in its file */
-	bool is_enrolling; /* by the flush under way */
+	int64_t cached_from, cached_until_ms; /* later bytes are too young to be evicted */
+	bool is_enrolled;                     /* the id is known to be in its file */
+	bool is_enrolling;                    /* by the flush under way */
 	bool is_writing;
 	struct journal_pin pins[2]; /* by half */
 };
@@ -125,6 +127,19 @@ bool plog_may_buffer(const struct plog *l)
 {
 	return is_enrolled(l) && !l->journal->is_writing &&
 	       journal_writes_in_place(l->journal->journal);
+}
+
+bool plog_is_entry_cached(struct plog *l)
+{
+	struct log_journal *lj = l->journal;
+	const struct segment *s = plog_active(l);
+	int64_t now_ms = env_mono_ms(l->home.env);
+	bool is_young = lj->at >= lj->cached_from && now_ms < lj->cached_until_ms;
+
+	lj->cached_from = s->bytes;
+	lj->cached_until_ms = now_ms + PAGE_CACHED_MS;
+	return is_young || !s->file->ops->is_warm ||
+	       s->file->ops->is_warm(s->file, lj->at, s->bytes - lj->at);
 }
 
 void plog_journal_begin(struct plog *l, struct journal_write *w)

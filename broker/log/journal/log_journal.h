@@ -22,6 +22,7 @@ void plog_enrol(struct plog *, struct plog_flush *, struct journal *);
 
 /* May all that lies behind the durable end go to the journal?  If not, it takes a flush. */
 bool plog_can_journal(const struct plog *);
+bool plog_is_entry_cached(struct plog *); /* if it can: copying these bytes reads no disk */
 /* Only if it can, and one at a time: begin, journal_append, journal_sync in a job, end.  During the
  * sync the log may be appended to, flushed and truncated, but not closed.  End returns whether the
  * write counts. */

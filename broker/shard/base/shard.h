@@ -44,11 +44,12 @@ struct memory_care {
 	bool is_busy;
 };
 
-/* The one chunk of a log that the shard is writing back to the device (flushing.c). */
+/* The one chunk of a log that the shard is writing back to a directory (flushing.c). */
 struct writeback_job {
 	struct job job;
 	struct partition *p; /* NULL: not under way */
 	struct writeback_chunk piece, stale; /* to write; to drop from the cache; file NULL: none */
+	int32_t n_flushes; /* under way there because of dirty_bytes.h */
 };
 
 /* A shard's use of the journals of the log directories (flushing.c). */
@@ -57,6 +58,14 @@ struct shard_journaling {
 	struct list pinning; /* partitions that may have records in a journal alone */
 	struct nudge submit, sweep;
 	int32_t n_syncing; /* flushes under way that free journal space */
+};
+
+struct shard_appends { /* append_queue.c */
+	struct list sleepers; /* preparations of logs without files that wait for descriptors */
+	struct timer timer;
+	int32_t n_waking;         /* such preparations that were submitted */
+	int64_t crowded_until_ms; /* then they wait no longer; 0: there are descriptors */
+	int64_t kept_bytes;       /* of append_queue_keep */
 };
 
 struct pass { /* how far one has come (pass.h); zeroed: before the first partition */
@@ -77,7 +86,8 @@ struct shard {
 	struct counts counts;
 	struct refused refused; /* batches; batch_order.h asks */
 	struct open_files files; /* of the partitions' logs */
-	struct writeback_job write_back;
+	struct writeback_job write_back[BROKER_DIRS_MAX];
+	struct shard_appends appends;
 	struct shard_journaling journaling;
 	int64_t bytes_to_measure; /* appended until the free space is measured again (space.h) */
 	struct scrubber scrubber;

@@ -1,19 +1,26 @@
 /* flushing.c - see flushing.h. */
 #include "broker/shard/partition/flushing.h"
 
+#include "broker/log/append.h"
 #include "broker/log/journal/append_buffer.h"
 #include "broker/log/journal/log_journal.h"
 #include "broker/log/log.h"
 #include "broker/log/page_cache.h"
 #include "broker/shard/dirs/dir_journal.h"
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/dirty_bytes.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/log_change.h"
+#include "broker/shard/partition/log_upkeep.h"
 #include "broker/shard/tasks/move.h"
 #include "broker/shard/base/shard.h"
 
 /* Of a shard at once: the journal's own job must find a free thread. */
 #define SWEEP_FLUSHES_MAX 2
-#define BUFFER_MS 250 /* how long a segment file may lack buffered appends */
+#define DIRTY_FLUSHES_MAX 2 /* of a shard at once, in each directory */
+#define BUFFER_MS 250       /* how long a segment file may lack buffered appends */
+/* The page that the next write continues stays cached, also behind a full buffer. */
+#define WINDOW_BYTES_MIN (INT64_C(2) * FILE_BUFFERED_MAX)
 
 struct partition_write {
 	struct journal_write write;
@@ -26,11 +33,13 @@ struct flush_job {
 	struct partition *p;
 	struct plog_flush *flush;
 	bool is_sweeping;
+	int64_t dirty_bytes;
+	struct writeback_job *counted_in; /* its n_flushes, or NULL */
 };
 static bool queue_for_journal(struct partition *);
 static void schedule_buffer_write(struct partition *);
 static void sweep_journaled(struct shard *);
-static struct flush_job *submit_flush(struct partition *);
+static struct flush_job *submit_flush(struct partition *, enum job_priority);
 static void start_piece(struct partition *);
 static void piece_work(struct job *);
 static void piece_done(struct job *);
@@ -38,10 +47,46 @@ static bool start_flush(struct partition *);
 static void flush_work(struct job *);
 static void flush_done(struct job *);
 
+static bool is_stalled(const struct partition *p)
+{
+	return dirs_is_stalled(p->shard->broker->dirs, p->dir);
+}
+
+static bool would_buffer_block(struct partition *p)
+{
+	return plog_is_buffering(p->log) && (is_stalled(p) || !plog_is_tail_cached(p->log));
+}
+
 /* The buffer's timer retries, and reports a failure. */
 void flushing_write_buffer(struct partition *p)
 {
-	(void)!plog_stop_buffering(p->log);
+	if (!would_buffer_block(p))
+		(void)!plog_write_buffer(p->log);
+}
+
+enum err flushing_stop_buffering(struct partition *p)
+{
+	if (!would_buffer_block(p))
+		return plog_stop_buffering(p->log);
+	log_upkeep_request(p);
+	return ERR_PENDING;
+}
+
+/* These flushes are long, and must leave the urgent threads to other topics. */
+static void flush_dirty_bytes(struct partition *p)
+{
+	struct writeback_job *dir = &p->shard->write_back[p->dir];
+	struct flush_job *j;
+
+	if (dir->n_flushes == DIRTY_FLUSHES_MAX || plog_flushes(p->log) || plog_is_lent(p->log) ||
+	    p->shard->is_stopping)
+		return;
+	if (!(j = submit_flush(p, flushing_is_over(p) ? JOB_BACKGROUND : JOB_URGENT))) {
+		dirty_bytes_clear(p); /* no flush would end the wait */
+		return;
+	}
+	j->counted_in = dir;
+	dir->n_flushes++;
 }
 
 /* With one round after the other the partition could never move. */
@@ -49,12 +94,14 @@ void flushing_due(struct partition *p)
 {
 	schedule_buffer_write(p);
 	if (move_is_next(p)) {
-		flushing_write_buffer(p);
+		(void)!flushing_stop_buffering(p);
 		return;
 	}
 	if (plog_flush_due(p->log, env_wall_ms(p->shard->env)) ||
 	    (!flushing_is_over(p) && !queue_for_journal(p)))
 		(void)start_flush(p);
+	if (dirty_bytes_need_flush(p))
+		flush_dirty_bytes(p);
 	if (plog_pins_old_lap(p->log) && !plog_flushes(p->log))
 		sweep_journaled(p->shard);
 	start_piece(p);
@@ -83,14 +130,21 @@ void flushing_tell(struct partition *p)
 
 void flushing_before_close(struct files_user *u)
 {
-	if (!start_flush(plog_owner(u)))
+	if (is_stalled(plog_owner(u)) || !start_flush(plog_owner(u)))
 		open_files_flushed(u);
+}
+
+/* Its flush must not keep the logs of other directories from being closed. */
+void flushing_note_stall(struct partition *p)
+{
+	if (p->state == PARTITION_OPEN)
+		plog_cancel_closing(p->log);
 }
 
 /* True: one is under way. */
 static bool start_flush(struct partition *p)
 {
-	return submit_flush(p) || plog_flushes(p->log);
+	return submit_flush(p, JOB_URGENT) || plog_flushes(p->log);
 }
 
 /* A log of large batches alone pays nothing for the journal. */
@@ -101,21 +155,28 @@ static bool wants_journal(const struct partition *p)
 		       JOURNAL_ENTRY_MAX;
 }
 
-/* NULL: there is nothing to flush, or a flush is under way. */
-static struct flush_job *submit_flush(struct partition *p)
+/* NULL: there is nothing to flush, a flush is under way, or a change must come first. */
+static struct flush_job *submit_flush(struct partition *p, enum job_priority priority)
 {
-	struct plog_flush *flush = plog_flush_begin(p->log);
+	struct plog_flush *flush;
 	struct journal *journal;
 	struct flush_job *j;
 
-	if (!flush)
+	if (plog_owes_rewrite(p->log) || would_buffer_block(p)) {
+		log_upkeep_request(p);
+		return NULL;
+	}
+	if (!(flush = plog_flush_begin(p->log)))
 		return NULL;
 	if (wants_journal(p) && (journal = dir_journal_open(p->shard, p->dir)))
 		plog_enrol(p->log, flush, journal);
 	j = mem_alloc(sizeof(*j));
-	*j = (struct flush_job){ .job = { .work = flush_work, .done = flush_done },
-				 .p = p,
-				 .flush = flush };
+	*j = (struct flush_job){
+		.job = { .priority = priority, .work = flush_work, .done = flush_done },
+		.p = p,
+		.flush = flush,
+		.dirty_bytes = p->dirty.bytes
+	};
 	p->n_jobs++;
 	partition_submit(p, &j->job);
 	return j;
@@ -138,6 +199,10 @@ static void go_on(struct partition *p)
 
 void flushing_note_change(struct partition *p)
 {
+	if (p->state != PARTITION_OPEN) /* an append that was resumed has failed */
+		return;
+	if (plog_recovery_point(p->log) == plog_end(p->log))
+		dirty_bytes_clear(p);
 	go_on(p);
 }
 
@@ -157,6 +222,11 @@ static void flush_done(struct job *job)
 		return;
 	e = plog_flush_end(j->p->log, j->flush);
 	s->journaling.n_syncing -= j->is_sweeping;
+	if (j->counted_in)
+		j->counted_in->n_flushes--;
+	dirty_bytes_add(j->p, -j->dirty_bytes);
+	if (!e && plog_has_stale_point(j->p->log))
+		log_upkeep_request(j->p);
 	/* Without a descriptor or space, the next check of what is due retries. */
 	if (e && !j->p->is_dropped && !partition_note_full(j->p, e))
 		partition_fail(j->p, e);
@@ -249,7 +319,8 @@ static void submit_batch(struct shard *s, int dir, struct journal_batch *batch)
 	dir_journal_append(s, dir, batch);
 	for (struct journal_write *w = batch->first; w; w = w->next)
 		if (w->lap == 0)
-			flushing_write_buffer(CONTAINER_OF(w, struct partition_write, write)->p);
+			(void)!flushing_stop_buffering(
+				CONTAINER_OF(w, struct partition_write, write)->p);
 	dir_journal_submit(s, dir, batch);
 }
 
@@ -261,7 +332,8 @@ static void submit_waiting(struct nudge *n)
 
 	LIST_FOR (p, &s->journaling.waiting, struct partition, to_journal) {
 		list_remove(&p->to_journal);
-		if (is_served(p) && plog_can_journal(p->log)) {
+		if (is_served(p) && plog_can_journal(p->log) && !is_stalled(p) &&
+		    plog_is_entry_cached(p->log)) {
 			add_write(&batches[p->dir], p);
 			continue;
 		}
@@ -288,7 +360,8 @@ static void sweep_journaled(struct shard *s)
 			continue;
 		if (!is_served(p) || !plog_pins_journal(p->log)) {
 			list_remove(&p->in_journal);
-		} else if (plog_pins_old_lap(p->log) && !move_is_next(p) && (j = submit_flush(p))) {
+		} else if (plog_pins_old_lap(p->log) && !move_is_next(p) &&
+			   (j = submit_flush(p, JOB_URGENT))) {
 			j->is_sweeping = true;
 			journaling->n_syncing++;
 			list_remove(&p->in_journal);
@@ -310,10 +383,33 @@ void flushing_init(struct shard *s)
 	nudge_init(&s->journaling.sweep, start_sweep);
 }
 
+static enum err write_last_buffer(struct log_change *c, struct plog *log)
+{
+	(void)c;
+	return plog_write_buffer(log);
+}
+
+static void flush_dropped(struct log_change *c, enum err e)
+{
+	if (!e && plog_pins_journal(c->p->log))
+		(void)start_flush(c->p);
+	mem_free(c);
+}
+
 void flushing_note_dropped(struct partition *p)
 {
-	if (p->state == PARTITION_OPEN && !plog_write_buffer(p->log) && plog_pins_journal(p->log))
+	if (p->state != PARTITION_OPEN)
+		return;
+	if (plog_is_lent(p->log) || would_buffer_block(p)) {
+		struct log_change *c = mem_alloc(sizeof(*c));
+
+		*c = (struct log_change){ .work = write_last_buffer,
+					  .end = flush_dropped,
+					  .outlasts_drop = true };
+		log_change_submit(p, c);
+	} else if (!plog_write_buffer(p->log) && plog_pins_journal(p->log)) {
 		(void)start_flush(p);
+	}
 }
 
 void flushing_forget(struct partition *p)
@@ -331,7 +427,8 @@ static void on_buffer_timer(void *arg)
 
 	if (!is_served(p) || partition_fail_if_lost(p))
 		return;
-	if ((e = plog_write_buffer(p->log)) && !partition_note_full(p, e))
+	e = would_buffer_block(p) ? flushing_stop_buffering(p) : plog_write_buffer(p->log);
+	if (e && !partition_note_full(p, e))
 		partition_fail(p, e);
 	else
 		go_on(p); /* a flush may have waited for space */
@@ -349,7 +446,7 @@ static void schedule_buffer_write(struct partition *p)
 void flushing_note_config(struct partition *p)
 {
 	if (p->conf.flush_ack != TOPIC_ACK_SYNCED)
-		flushing_write_buffer(p);
+		(void)!flushing_stop_buffering(p);
 	flushing_tell(p);
 	if (!flushing_is_over(p))
 		flushing_due(p);
@@ -358,6 +455,7 @@ void flushing_note_config(struct partition *p)
 void flushing_note_closed(struct partition *p, enum kerr why)
 {
 	(void)why;
+	dirty_bytes_clear(p);
 	timer_clear(p->shard->env, &p->buffer_timer);
 }
 
@@ -370,15 +468,16 @@ static void take_stale_pages(struct partition *p, struct writeback_chunk *out)
 						: s->dynamic.follower_cache_bytes;
 
 	if (window > 0 && s->env->files->evict)
-		(void)plog_take_stale(p->log, window, env_mono_ms(s->env), out);
+		(void)plog_take_stale(p->log, i64_max(window, WINDOW_BYTES_MIN),
+				      env_mono_ms(s->env), out);
 }
 
 /* The job waits when the device's queue is full: more of them would take every thread. */
 static void start_piece(struct partition *p)
 {
-	struct writeback_job *j = &p->shard->write_back;
+	struct writeback_job *j = &p->shard->write_back[p->dir];
 
-	if (j->p)
+	if (j->p || plog_is_lent(p->log))
 		return;
 	j->piece.file = j->stale.file = NULL;
 	if (!plog_flushes(p->log))

@@ -31,3 +31,6 @@ void flushing_forget(struct partition *);
 void flushing_before_close(struct files_user *);
 void flushing_write_buffer(struct partition *); /* before its log is lent */
 void flushing_note_change(struct partition *);  /* the log is back */
+void flushing_note_stall(struct partition *);
+/* Before a response that does not wait for the journal.  ERR_PENDING: a job writes the buffer. */
+must_check enum err flushing_stop_buffering(struct partition *);

@@ -68,13 +68,14 @@ static void begin_change(struct mail *mail)
 
 	if (is_served(p) && !partition_fail_if_lost(p))
 		PARTITION_NOTIFY(changing, p);
-	if (!is_served(p) || (c->begin && !c->begin(c))) {
+	if (p->state != PARTITION_OPEN || (p->is_dropped && !c->outlasts_drop) ||
+	    (c->begin && !c->begin(c))) {
 		end_change(c, ERR_CLOSED);
 		return;
 	}
 	c->log = p->log;
 	p->log = plog_lend(c->log);
-	c->job = (struct job){ .work = run_change, .done = return_log };
+	c->job = (struct job){ .priority = c->priority, .work = run_change, .done = return_log };
 	partition_submit(p, &c->job);
 }
 

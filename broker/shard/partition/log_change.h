@@ -18,6 +18,8 @@ struct log_change {
 	 * `begin` declined, or the partition was dropped or had failed.  Either of those may also
 	 * have happened while it ran. */
 	void (*end)(struct log_change *, enum err);
+	enum job_priority priority;
+	bool outlasts_drop; /* it also runs for a partition that was dropped */
 
 	struct partition *p; /* this and the rest are set by log_change_submit */
 	struct plog *log;    /* while it is lent */

@@ -17,6 +17,7 @@
 #include "broker/core/partition/replica.h"
 #include "broker/core/quota/copy_rate.h"
 #include "broker/log/log.h"
+#include "broker/shard/partition/append_queue.h"
 #include "broker/shard/partition/copy_state.h"
 #include "broker/shard/tasks/former_retention.h"
 #include "broker/shard/replication/isr.h"
@@ -50,6 +51,7 @@ struct following {         /* the follower's side; owned by follow.c */
 	int32_t epoch;      /* leader epoch that we follow in */
 	uint64_t since;     /* number of the first request that told our leader epoch */
 	int64_t retry_ms, rest_ms; /* rest_ms doubles with every refusal */
+	struct held_response *held; /* while it waits for its log, or NULL */
 };
 
 struct reconcile { /* owned by reconcile.c; zeroed at first */
@@ -70,6 +72,11 @@ struct durable_start { /* owned by durable_start.c; none is above the log start 
 	int64_t marking;       /* in the marker that is being synced */
 	bool is_marking;
 	bool was_refused; /* a full disk has kept `offset` from being stored */
+};
+
+struct dirty_bytes { /* owned by dirty_bytes.c */
+	int64_t bytes, units;
+	int dir; /* whose total has the units */
 };
 
 struct partition {
@@ -95,6 +102,9 @@ struct partition {
 	struct plog *log;
 	struct list changes;   /* of the log (log_change.h); the first one may be running */
 	struct mail *deferred; /* until that one has ended */
+	struct append_queue appends;
+	struct dirty_bytes dirty;
+	int64_t next_upkeep_ms; /* not before (log_upkeep.c) */
 	struct epoch_cache epochs;
 	struct producers producers;
 	struct producer_sync sync;
@@ -125,6 +135,7 @@ struct partition {
 	struct open_job *open_job; /* partition_open.c's, until it is back */
 	int64_t opening_before; /* image offset that does not include this assignment */
 	struct list gates;      /* transactions that begin (txn_verify.h) */
+	int64_t n_rechecks;     /* calls of txn_verify_recheck */
 	struct list deletes;    /* parked DeleteRecords (delete_records.h) */
 	struct isr_item *isr; /* a proposal on its way, or NULL */
 	struct handover handover; /* who led before (succession.h) */

@@ -1,7 +1,6 @@
 /* partition_write.c - see partition_write.h. */
 #include "broker/shard/partition/partition_write.h"
 
-#include "broker/log/holes.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/space.h"
 #include "broker/shard/partition/flushing.h"
@@ -13,18 +12,15 @@
 enum err partition_write_batches(struct partition *p, const struct plog_batch *v, int n)
 {
 	int64_t end = plog_end(p->log), now_ms = env_wall_ms(p->shard->env);
-	struct plog_appended done;
 	enum err e;
 
-	if ((e = partition_know_producers(p)) || (e = plog_append(p->log, v, n, now_ms, &done)))
+	if ((e = partition_know_producers(p)) || (e = append_queue_write(p, v, n)))
 		return e;
-	if (done.rolled)
-		persist_producers(p, done.roll_offset);
 	/* Where an epoch began may be deleted, and a hole follow: a replica that has an older epoch
 	 * there must not be told to keep it.  Only a mirrored log may begin with a hole. */
 	if (p->epochs.n == 0 && (end > 0 || p->mirroring.was_copy))
 		epoch_cache_assign(&p->epochs, v[0].view.leader_epoch,
-				   i64_min(end, done.first_offset));
+				   i64_min(end, v[0].view.base_offset));
 	for (int i = 0; i < n; i++) {
 		epoch_cache_assign(&p->epochs, v[i].view.leader_epoch, v[i].view.base_offset);
 		partition_note(p, &v[i].view, now_ms);
@@ -35,22 +31,12 @@ enum err partition_write_batches(struct partition *p, const struct plog_batch *v
 	return ERR_OK;
 }
 
-static bool has_gap(int64_t next, const struct plog_batch *v, int n)
-{
-	for (int i = 0; i < n; next = batch_last_offset(&v[i++].view) + 1)
-		if (v[i].view.base_offset > next)
-			return true;
-	return false;
-}
-
 enum err partition_write_new(struct partition *p, const struct plog_batch *v, int n)
 {
 	enum err e;
 
 	if (!space_admits_append(p))
 		return ERR_NOSPACE;
-	if (has_gap(plog_end(p->log), v, n) && (e = plog_expect_holes(p->log)))
-		return e;
 	if ((e = partition_write_batches(p, v, n)))
 		return e;
 	for (int i = 0; i < n; i++) {

@@ -1,5 +1,5 @@
 /* partition_write.h - appends batches that already have their offsets and leader epochs: on a
- * follower, during a restore, and on a mirror's leader. */
+ * follower, during a restore, and on a mirror's leader.  ERR_PENDING: see append_queue.h. */
 #pragma once
 #include "broker/log/log.h"
 

@@ -5,6 +5,7 @@
  *     GO_ON      the next request asks from the new log end
  *     REST       out of the session until its backoff is over
  *     WAIT       the same, until the throttle has room (KIP-73)
+ *     HOLD       the same, until its log takes the response (append_queue.h)
  *     ASK_RANGE  send_range: ListOffsets for the leader's end and start -> follow_fit_range
  *     GIVE_UP    fenced: until the metadata gives another epoch
  *
@@ -240,6 +241,77 @@ static void set_timer(struct follow *f)
 
 /* ---- answers --------------------------------------------------------------------------------- */
 
+static void resume_member(struct append_waiter *, struct str records);
+
+static struct held_response *hold_member(struct follow *f, struct partition *p)
+{
+	struct held_response *h = p->follow.held = mem_alloc(sizeof(*h));
+
+	h->p = p;
+	h->queued.retry = resume_member;
+	f->n_held++;
+	take_verdict(f, p, FOLLOW_HOLD);
+	(void)append_queue_admits(p, &h->queued);
+	append_queue_park(p, &h->queued, 0);
+	return h;
+}
+
+static void apply_response(struct follow *f, struct partition *p, uint64_t number,
+			   const struct fetch_response_partition *r)
+{
+	struct append_waiter probe = { 0 };
+	enum follow_verdict v = append_queue_admits(p, &probe) ? follow_apply(p, r) : FOLLOW_HOLD;
+	struct held_response *h;
+
+	if (v != FOLLOW_HOLD) {
+		take_verdict(f, p, v);
+		return;
+	}
+	h = hold_member(f, p);
+	h->number = number;
+	h->response = *r;
+	h->response.producers = NULL; /* the next request asks for them again */
+	if (r->records.n > 0)
+		append_queue_keep(&h->queued, (struct str){ (const char *)r->records.at,
+							    (size_t)r->records.n });
+}
+
+static void resume_member(struct append_waiter *w, struct str records)
+{
+	struct held_response *h = CONTAINER_OF(w, struct held_response, queued);
+	struct partition *p = h->p;
+	struct follow *f = p->follow.at;
+
+	p->follow.held = NULL;
+	p->follow.state = FOLLOW_FETCHING;
+	p->follow.is_urgent = true;
+	f->n_held--;
+	f->is_working = true;
+	h->response.records.at = (const uint8_t *)records.at;
+	if (h->number >= p->follow.since && h->response.records.n <= (int64_t)records.n)
+		apply_response(f, p, h->number, &h->response);
+	else
+		take_verdict(f, p, p->appends.shortage ? FOLLOW_REST : FOLLOW_GO_ON);
+	f->is_working = false;
+	mem_free(h);
+	if (f->is_over) {
+		follow_free(f);
+		return;
+	}
+	follow_ask_more(f);
+	if (p->follow.state == FOLLOW_BACKOFF && !p->follow.held)
+		set_timer(f);
+}
+
+/* The other members may have waited for its flush. */
+void follow_pause(struct partition *p)
+{
+	if (p->follow.state != FOLLOW_FETCHING || p->follow.held)
+		return;
+	(void)hold_member(p->follow.at, p);
+	follow_ask_more(p->follow.at);
+}
+
 /* A session that the leader has forgotten is begun anew; any other top-level error ends the
  * connection. */
 static enum err fetch_answer(struct follow *f, uint64_t number, struct reader *r)
@@ -272,14 +344,14 @@ static enum err fetch_answer(struct follow *f, uint64_t number, struct reader *r
 			/* Not ours any more, or asked in an earlier epoch: whatever it says is void
 			 * (KAFKA-13207, KAFKA-18723). */
 			if (!p || p->follow.at != f || p->follow.state != FOLLOW_FETCHING ||
-			    number < p->follow.since)
+			    p->follow.held || number < p->follow.since)
 				continue;
 			if (one->records.n > 0) {
 				follow_move_last(p);
 				n_appends++;
 				bytes += one->records.n;
 			}
-			take_verdict(f, p, follow_apply(p, one));
+			apply_response(f, p, number, one);
 			if (f->is_over)
 				return ERR_OK;
 		}
@@ -310,6 +382,11 @@ static void take_verdict(struct follow *f, struct partition *p, enum follow_verd
 		p->follow.retry_ms = env_mono_ms(f->shard->env) + i64_max(1, throttled_ms(p));
 		p->follow.state = FOLLOW_BACKOFF;
 		break;
+	case FOLLOW_HOLD:
+		p->follow.retry_ms = INT64_MAX;
+		p->follow.state = FOLLOW_BACKOFF;
+		follow_leave_session(f, p);
+		return;
 	case FOLLOW_GIVE_UP: p->follow.state = FOLLOW_FAILED; break;
 	case FOLLOW_DEAD: return; /* partition_fail has stopped it */
 	}

@@ -20,6 +20,7 @@ void follow_start(struct partition *, int32_t leader);
 void follow_stop(struct partition *);
 /* Its position has changed: responses to the requests that are in flight are ignored. */
 void follow_drop_responses(struct partition *);
+void follow_pause(struct partition *);   /* until its disk responds again */
 void follow_flushed(struct partition *); /* more of its log is on the device */
 void follow_report_start(struct partition *); /* a new log start is durable: tell the leader */
 void follow_refresh_brokers(struct shard *); /* the image's endpoints changed */

@@ -94,6 +94,8 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 							      r->log_start_offset } });
 	if (p->state != PARTITION_OPEN)
 		return FOLLOW_DEAD;
+	if (e == ERR_PENDING)
+		return FOLLOW_HOLD;
 	if (is_refused)
 		return FOLLOW_REST;
 	must_wait = is_throttled(p, r->records.n);
@@ -238,17 +240,13 @@ static enum err append_all(struct partition *p, const struct fetch_response_part
 	return plog_failed(p->log) ? ERR_IO : write_piece(p, &piece);
 }
 
-/* False: there should be none.  What the leader compacted has them, and they are ours from now on.
- * Of a producer it may have been all there was. */
+/* False: there should be none.  What the leader compacted has them, and they are ours from now on. */
 static bool accept_holes(struct partition *p, const struct fetch_response_partition *r)
 {
 	if (!r->has_holes && !p->conf.is_compacted)
 		return false;
-	if (plog_was_compacted(p->log))
-		return true;
 	MARK(holes_from_the_leader);
-	producer_sync_again(p);
-	return plog_expect_holes(p->log) == ERR_OK;
+	return true;
 }
 
 /* Everything is checked as if the leader were a stranger: epoch, CRC, continuity. */

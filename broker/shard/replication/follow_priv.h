@@ -5,6 +5,7 @@
 #include "broker/peer/peer_client.h"
 #include "broker/shard/partition/partition.h"
 #include "common/base/arena.h"
+#include "kafka/fetch.h"
 
 /* The versions that followers of this release speak among themselves: topic ids, diverging epochs,
  * replica epochs (KIP-903). */
@@ -21,6 +22,12 @@ struct forgotten {
 	struct uuid topic_id;
 	int32_t partition;
 };
+struct held_response { /* of a member that is out of the session while it waits for its log */
+	struct append_waiter queued;
+	struct partition *p;
+	uint64_t number; /* of the request; 0: there is no response */
+	struct fetch_response_partition response; /* its pointers are not valid */
+};
 struct follow {
 	struct shard *shard;
 	int32_t broker;
@@ -32,7 +39,7 @@ struct follow {
 	uint64_t n_asked; /* numbers requests */
 	struct follow_ask asked[ASKED_KINDS];
 	struct list members, changes;
-	int32_t n_members;
+	int32_t n_members, n_held;
 	/* Members may need their range, or rest: looked at only then, as there may be thousands. */
 	bool has_ranging, has_resting;
 	uint32_t space_changes; /* dirs->n_space_changes when the members were last checked */

@@ -15,6 +15,7 @@
 
 #define MEMBERS_PER_WAIT 256
 #define WAIT_MS_MAX 3000 /* well below the patience with the leader */
+#define HELD_WAIT_MS 5   /* without a session, no second fetch ends the poll for a held member */
 
 static void send_fetch(struct follow *, enum asked_kind);
 static void fill_fetch(struct follow *, struct fetch_request *);
@@ -70,7 +71,7 @@ static bool is_stored(const struct follow *f)
 	if (f->session_id != 0)
 		return true;
 	LIST_FOR (p, &f->members, struct partition, follow.node)
-		if (!flushing_is_over(p))
+		if (!p->follow.held && !flushing_is_over(p))
 			return false;
 	return true;
 }
@@ -133,6 +134,8 @@ static void send_fetch(struct follow *f, enum asked_kind kind)
 		in.min_bytes = f->linger.min_bytes;
 		in.max_wait_ms = i32_min(in.max_wait_ms, c->fetch_linger_ms);
 	}
+	if (f->session_id == 0 && f->n_held > 0)
+		in.max_wait_ms = i32_min(in.max_wait_ms, HELD_WAIT_MS);
 	in.max_bytes = c->fetch_response_bytes;
 	in.session_id = f->session_id;
 	in.session_epoch = f->session_epoch;
@@ -195,8 +198,23 @@ static int32_t piece(const struct partition *p)
 		       : max;
 }
 
+/* A member may have returned to the session before the leader heard that it left. */
+static void drop_returned(struct follow *f)
+{
+	int32_t n = 0;
+
+	for (const struct forgotten *x = f->forgotten; f->n_forgotten > 0; x++, f->n_forgotten--) {
+		const struct partition *p = partition_find(f->shard, x->topic_id, x->partition);
+
+		if (!p || p->follow.at != f || !p->follow.in_session)
+			f->forgotten[n++] = *x;
+	}
+	f->n_forgotten = n;
+}
+
 static void fill_forgotten(struct follow *f, struct fetch_request *in)
 {
+	drop_returned(f);
 	if (f->session_id != 0 && f->n_forgotten > 0) {
 		in->forgotten_topics_data = schema_new(&fetch_request_forgotten_topic_schema,
 						       &f->arena, f->n_forgotten);

@@ -10,6 +10,12 @@ void follow_stop(struct partition *p)
 
 	if (!f)
 		return;
+	if (me->held) {
+		append_queue_cancel(&me->held->queued);
+		mem_free(me->held);
+		me->held = NULL;
+		f->n_held--;
+	}
 	follow_leave_session(f, p);
 	list_remove(&me->node);
 	f->n_members--;

@@ -5,9 +5,10 @@
  *     ask_order    is it there already, and may it come now?  batch_order.h; barred: for
  *                  acks=all, are min.insync.replicas in sync?
  *     validate     common/wire/validate.c: framing, size, CRC, records, timestamps
- *     write_batch  stamp base offset and leader epoch, plog_append, replica_step(APPENDED)
+ *     write_batch  stamp base offset and leader epoch, append_queue_write, replica_step(APPENDED)
  *     park_or_finish   acks=all below the high watermark parks in delayed_produce.c until woken()
  *
+ * A batch that must wait for the disk parks in append_queue.c, and then starts over.
  * Nothing is written before all checks have passed, so every error but
  * NOT_ENOUGH_REPLICAS_AFTER_APPEND and a timeout means that the batch is not in the log. */
 #include "broker/shard/serve/append.h"
@@ -17,9 +18,9 @@
 #include <stdio.h>
 
 #include "broker/core/partition/batch_order.h"
-#include "broker/log/journal/append_buffer.h"
 #include "broker/shard/base/agreement.h"
 #include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/dirty_bytes.h"
 #include "broker/shard/partition/flushing.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/partition_rebuild.h"
@@ -29,12 +30,14 @@
 #include "broker/shard/dirs/space.h"
 #include "broker/shard/replication/succession.h"
 #include "broker/shard/serve/retry_check.h"
+#include "broker/shard/serve/txn_orphans.h"
 #include "common/base/mark.h"
 #include "common/wire/codec.h"
 
 #define FETCH_LATE_MS 500 /* with the long poll, less than it takes to replace a silent leader */
 #define PRODUCE_KNOWS_ABORTABLE 11 /* version of Produce */
 #define PRODUCE_ADDS_PARTITIONS 12
+#define UNREPLICATED_WAIT_MS 30000 /* the timeout of a request is meant for acks=all */
 
 static void append_one(struct append_call *, struct append_op *);
 static void refuse(struct append_op *);
@@ -62,6 +65,57 @@ static void park_or_finish(struct append_call *, struct append_op *, struct part
 			   int64_t required);
 static void woken(struct delayed_produce *, enum kerr);
 static void op_done(struct append_call *);
+
+static bool is_stalled(const struct partition *p)
+{
+	return dirs_is_stalled(p->shard->broker->dirs, p->dir);
+}
+
+static enum kerr refuse_stalled(struct append_op *op, const struct partition *p)
+{
+	return explain(op, KERR_KAFKA_STORAGE_ERROR,
+		       "the disk of %s does not respond; nothing was written",
+		       p->shard->broker->dirs->v[p->dir].path);
+}
+
+static void retry_queued(struct append_waiter *w, struct str unused)
+{
+	struct append_op *op = CONTAINER_OF(w, struct append_op, queued);
+
+	(void)unused;
+	op->disk_wait_us = w->waited_us;
+	append_one(op->call, op);
+}
+
+static void fail_queued(struct append_waiter *w, struct partition *p, enum kerr e)
+{
+	struct append_op *op = CONTAINER_OF(w, struct append_op, queued);
+
+	op->disk_wait_us = w->waited_us;
+	op->leader = p->replica.leader;
+	op->leader_epoch = p->replica.leader_epoch;
+	if (e == KERR_REQUEST_TIMED_OUT)
+		e = explain(op, e, "waited %lld ms for the disk of %s; nothing was written",
+			    (long long)w->waited_us / 1000, p->shard->broker->dirs->v[p->dir].path);
+	op->error = e == KERR_KAFKA_STORAGE_ERROR && is_stalled(p) ? refuse_stalled(op, p) : e;
+	refuse(op);
+}
+
+/* The error only ends the checks; a parked batch is not refused. */
+static enum kerr queue_batch(struct append_op *op, struct partition *p)
+{
+	const struct append_call *c = op->call;
+
+	if (p->shard->is_stopping)
+		return KERR_NOT_LEADER_OR_FOLLOWER;
+	if (c->is_throttled && dirty_bytes_must_wait(p))
+		atomic_store(c->is_throttled, true);
+	op->queued.retry = retry_queued;
+	op->queued.fail = fail_queued;
+	append_queue_park(p, &op->queued,
+			  i32_max(c->timeout_ms, c->acks == -1 ? 0 : UNREPLICATED_WAIT_MS));
+	return KERR_REQUEST_TIMED_OUT;
+}
 
 /* n_left counts one more than there are ops: the call cannot return while this loop still runs. */
 void append_call_work(struct call *call)
@@ -93,6 +147,8 @@ static void append_one(struct append_call *c, struct append_op *op)
 	if (op->error == KERR_NONE && (op->error = ask_order(c, op, p, &order)) == KERR_NONE &&
 	    (op->error = validate(c, op, p, &r)) == KERR_NONE)
 		op->error = follow_order(op, p, &r, &order);
+	if (op->queued.p)
+		return;
 	if (op->error != KERR_NONE) {
 		refuse(op);
 		return;
@@ -130,6 +186,9 @@ static bool waits_at_gate(struct append_op *op, struct partition *p)
 	by = producer_append_of(&b, p->replica.log_end, 0);
 	if (p->is_read_only || !txn_verify_holds(p, &by))
 		return false;
+	/* A verification outlasts a wait for the disk, unless a transaction has ended since. */
+	if (op->is_verified && op->n_rechecks == p->n_rechecks && !txn_orphans_block(p, by.id))
+		return false;
 	op->gate = (struct txn_verify_waiter){ .transactional_id = op->call->transactional_id,
 					       .epoch = by.epoch,
 					       .adds = op->call->version >= PRODUCE_ADDS_PARTITIONS,
@@ -146,6 +205,9 @@ static void passed(struct txn_verify_waiter *w, enum kerr e)
 	int version = op->call->version;
 
 	if (e == KERR_NONE) {
+		op->is_verified = true;
+		op->n_rechecks =
+			partition_find(op->call->call.to, op->topic_id, op->partition)->n_rechecks;
 		append_one(op->call, op);
 		return;
 	}
@@ -179,8 +241,14 @@ static enum kerr admit(struct append_op *op, struct partition *p)
 	/* In a copy, a batch that looks like a retry is that of another cluster's producer. */
 	if (p->is_read_only && !copy_state_is_sealed(p))
 		return refuse_read_only(op, p);
+	/* On a stalled disk new batches are barred, and retries are still recognized. */
+	if (!append_queue_admits(p, &op->queued) &&
+	    (!is_stalled(p) || !list_empty(&p->appends.waiters)))
+		return queue_batch(op, p);
 	if ((e = partition_know_producers(p)) == ERR_OK)
 		return KERR_NONE;
+	if (e == ERR_PENDING)
+		return queue_batch(op, p);
 	if (partition_note_full(p, e))
 		return e == ERR_NOFILES ? refuse_short(op) : refuse_full(op, p);
 	partition_fail(p, e);
@@ -246,13 +314,15 @@ static enum kerr barred_by(const struct append_call *c, const struct partition *
 		return KERR_NOT_ENOUGH_REPLICAS;
 	if (dirs_is_full(p->shard->broker->dirs, p->dir) || replica_needs_full(&p->replica))
 		return KERR_KAFKA_STORAGE_ERROR;
-	return KERR_NONE;
+	return is_stalled(p) ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
 }
 
 static enum kerr refuse_barred(struct append_op *op, const struct partition *p, enum kerr e)
 {
 	if (e == KERR_READ_ONLY)
 		return refuse_read_only(op, p);
+	if (e == KERR_KAFKA_STORAGE_ERROR && is_stalled(p))
+		return refuse_stalled(op, p);
 	if (e != KERR_NOT_ENOUGH_REPLICAS) {
 		MARK(produce_refused_by_a_full_disk);
 		return replica_needs_full(&p->replica) &&
@@ -369,13 +439,16 @@ static enum kerr follow_order(struct append_op *op, struct partition *p, struct 
 			      struct order_answer *order)
 {
 	bool is_retry;
+	enum err e;
 
 	if (order->verdict == ORDER_APPEND)
 		return append_new(op, p, r, &order->end);
 	if (order->verdict == ORDER_REFUSED)
 		return order->why ? explain(op, (enum kerr)order->error, "%s", order->why)
 				  : (enum kerr)order->error;
-	if (retry_check(p, op->records, r, order->end, &is_retry))
+	if ((e = retry_check(p, op->records, r, order->end, &is_retry)) == ERR_PENDING)
+		return queue_batch(op, p);
+	if (e)
 		return explain(op, KERR_REQUEST_TIMED_OUT,
 			       "the log could not be read to confirm that the batch is a retry");
 	if (!is_retry)
@@ -396,6 +469,8 @@ static enum kerr append_new(struct append_op *op, struct partition *p, struct va
 		producer_append_of(&r->batch, p->replica.log_end, env_wall_ms(p->shard->env));
 	enum err e = write_batch(p, r, &by);
 
+	if (e == ERR_PENDING)
+		return queue_batch(op, p);
 	op->base_offset = by.first_offset;
 	op->is_unsure = by.id < 0;
 	*end = by.last_offset + 1;
@@ -415,16 +490,13 @@ static enum err write_batch(struct partition *p, struct validate_result *r,
 {
 	uint8_t header[BATCH_HEADER_BYTES];
 	struct plog_batch b = { header, r->body, r->batch };
-	struct plog_appended done;
 	enum err e;
 
 	batch_stamp(header, r->header, p->replica.log_end, p->replica.leader_epoch);
 	b.view.base_offset = p->replica.log_end;
 	b.view.leader_epoch = p->replica.leader_epoch;
-	if ((e = plog_append(p->log, &b, 1, env_wall_ms(p->shard->env), &done)))
+	if ((e = append_queue_write(p, &b, 1)))
 		return e;
-	if (done.rolled)
-		persist_producers(p, done.roll_offset);
 	counts_add(&p->shard->counts, p->counts, COUNT_BYTES_IN, r->batch.size);
 	counts_add(&p->shard->counts, p->counts, COUNT_RECORDS_IN, r->batch.n_records);
 	space_note_append(p, r->batch.size);
@@ -444,7 +516,7 @@ static void park_or_finish(struct append_call *c, struct append_op *op, struct p
 {
 	if (c->acks != -1 || p->replica.high_watermark >= required) {
 		/* Another shard may send the response before this turn writes the journal. */
-		if (c->acks != -1 && plog_stop_buffering(p->log))
+		if (c->acks != -1 && flushing_stop_buffering(p))
 			op->error = KERR_KAFKA_STORAGE_ERROR;
 		else if (c->acks == -1 && !replica_kept_enough(&p->replica))
 			op->error = KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
@@ -454,7 +526,7 @@ static void park_or_finish(struct append_call *c, struct append_op *op, struct p
 		return;
 	}
 	op->wait.done = woken;
-	delayed_produce_park(&op->wait, p, required, c->timeout_ms);
+	delayed_produce_park(&op->wait, p, required, c->timeout_ms - op->disk_wait_us / 1000);
 }
 
 /* The wait is off its list; error NONE means that the high watermark has passed `required`. */

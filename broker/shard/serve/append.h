@@ -6,6 +6,7 @@
  * batch, the producer, and only then the log. */
 #pragma once
 #include "broker/shard/base/call.h"
+#include "broker/shard/partition/append_queue.h"
 #include "broker/shard/serve/txn_verify.h"
 #include "broker/shard/serve/delayed_produce.h"
 #include "common/wire/validate.h"
@@ -33,7 +34,11 @@ struct append_op {
 	bool is_long_ago;
 	/* With NOT_LEADER_OR_FOLLOWER: who leads, as far as we know. */
 	int32_t leader, leader_epoch;
+	int64_t disk_wait_us; /* in the append queue */
 	/* while parked */
+	struct append_waiter queued;
+	bool is_verified; /* its transaction, when the partition had counted n_rechecks */
+	int64_t n_rechecks;
 	struct txn_verify_waiter gate;
 	struct delayed_produce wait;
 	struct append_call *call;
@@ -47,6 +52,7 @@ struct append_call {
 	int16_t version;             /* of the request */
 	struct append_op *ops, *last; /* in the order asked */
 	int32_t n, n_left;
+	_Atomic bool *is_throttled; /* set when a batch waits for write-back; may be NULL */
 	void *arg; /* the asker's */
 };
 

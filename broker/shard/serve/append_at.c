@@ -17,19 +17,28 @@ struct write_group { /* consecutive batches for one writev */
 	int n;
 };
 
-static enum kerr check_leader(struct partition *);
+static enum kerr check_leader(struct append_at_call *, struct partition *);
 static enum kerr read_last_crc(struct append_at_call *, struct partition *);
 static enum kerr check_batches(struct append_at_call *, struct partition *);
 static enum kerr write_batches(struct append_at_call *, struct partition *);
 static void on_committed(struct delayed_produce *, enum kerr);
 
-void append_at_work(struct call *call)
+/* The error is not sent if the call waits. */
+static enum kerr queue_or_refuse(struct append_at_call *c, struct partition *p, enum err e)
 {
-	struct append_at_call *c = CONTAINER_OF(call, struct append_at_call, call);
-	struct partition *p = partition_find(call->to, c->topic_id, c->partition);
+	if (e == ERR_PENDING && !p->shard->is_stopping)
+		append_queue_park(p, &c->queued, c->timeout_ms);
+	return KERR_KAFKA_STORAGE_ERROR;
+}
 
+static void run_call(struct append_waiter *w, struct str unused)
+{
+	struct append_at_call *c = CONTAINER_OF(w, struct append_at_call, queued);
+	struct partition *p = partition_find(c->call.to, c->topic_id, c->partition);
+
+	(void)unused;
 	c->log_end = c->last_crc = -1;
-	c->error = check_leader(p);
+	c->error = check_leader(c, p);
 	if (!c->error && p->is_read_only) {
 		c->error = KERR_READ_ONLY;
 		copy_state_explain(p, c->text, sizeof(c->text));
@@ -38,14 +47,30 @@ void append_at_work(struct call *call)
 		c->error = read_last_crc(c, p);
 	else if (!c->error && !(c->error = check_batches(c, p)))
 		c->error = write_batches(c, p);
+	if (w->p)
+		return;
 	if (!c->error)
 		c->log_end = p->replica.log_end;
 	if (c->error || p->replica.high_watermark >= c->log_end) {
-		call_return(call);
+		call_return(&c->call);
 		return;
 	}
 	c->wait.done = on_committed;
 	delayed_produce_park(&c->wait, p, c->log_end, c->timeout_ms);
+}
+
+static void fail_queued(struct append_waiter *w, struct partition *p, enum kerr e)
+{
+	(void)p;
+	on_committed(&CONTAINER_OF(w, struct append_at_call, queued)->wait, e);
+}
+
+void append_at_work(struct call *call)
+{
+	struct append_at_call *c = CONTAINER_OF(call, struct append_at_call, call);
+
+	c->queued = (struct append_waiter){ .retry = run_call, .fail = fail_queued };
+	run_call(&c->queued, STR(""));
 }
 
 static void on_committed(struct delayed_produce *w, enum kerr e)
@@ -56,15 +81,18 @@ static void on_committed(struct delayed_produce *w, enum kerr e)
 	call_return(&c->call);
 }
 
-static enum kerr check_leader(struct partition *p)
+static enum kerr check_leader(struct append_at_call *c, struct partition *p)
 {
+	enum err e;
+
 	if (!p || p->state == PARTITION_OPENING)
 		return KERR_NOT_LEADER_OR_FOLLOWER;
 	(void)partition_fail_if_lost(p); /* partition_refusal reports it */
 	if (partition_refusal(p) != KERR_NONE)
 		return partition_refusal(p);
-	if (partition_know_producers(p))
-		return KERR_KAFKA_STORAGE_ERROR;
+	e = append_queue_admits(p, &c->queued) ? partition_know_producers(p) : ERR_PENDING;
+	if (e)
+		return queue_or_refuse(c, p, e);
 	return replica_has_enough(&p->replica) ? KERR_NONE : KERR_NOT_ENOUGH_REPLICAS;
 }
 
@@ -79,12 +107,12 @@ static enum kerr read_last_crc(struct append_at_call *c, struct partition *p)
 
 	if (plog_start(p->log) == end)
 		return KERR_NONE;
-	if (plog_read(p->log, end - 1, end, 1, true, &span) || span.n == 0)
-		return KERR_KAFKA_STORAGE_ERROR;
+	if ((e = plog_read(p->log, end - 1, end, 1, true, &span)) || span.n == 0)
+		return queue_or_refuse(c, p, e);
 	e = span.file->ops->read(span.file, header, sizeof(header), span.at, &got);
 	file_put(span.file);
 	if (e || batch_view(&last, header, (int64_t)got) != BATCH_OK)
-		return KERR_KAFKA_STORAGE_ERROR;
+		return queue_or_refuse(c, p, e);
 	c->last_crc = last.crc;
 	return KERR_NONE;
 }
@@ -169,10 +197,12 @@ static enum kerr write_batches(struct append_at_call *c, struct partition *p)
 	enum err e = ERR_OK;
 
 	while (!e && rest.n > 0 && p->state == PARTITION_OPEN) {
+		c->records = rest;
+		c->expected_end = p->replica.log_end;
 		take_group(p, &rest, &g);
 		e = partition_write_new(p, g.v, g.n);
 	}
 	if (e && !partition_note_full(p, e))
 		partition_fail(p, e);
-	return e || p->state != PARTITION_OPEN ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
+	return e || p->state != PARTITION_OPEN ? queue_or_refuse(c, p, e) : KERR_NONE;
 }

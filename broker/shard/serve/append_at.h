@@ -5,6 +5,7 @@
  * is written.  The call returns when the log end is committed. */
 #pragma once
 #include "broker/shard/base/call.h"
+#include "broker/shard/partition/append_queue.h"
 #include "broker/shard/serve/delayed_produce.h"
 #include "common/wire/validate.h"
 
@@ -21,6 +22,7 @@ struct append_at_call {
 	char text[VALIDATE_TEXT_MAX]; /* the cause; may be empty */
 	int64_t log_end;
 	int64_t last_crc; /* of the last batch, without records only; -1: none */
+	struct append_waiter queued; /* then expected_end and records describe the rest */
 	struct delayed_produce wait;
 };
 

@@ -32,6 +32,8 @@ static enum mirrored_result judge_error(struct partition *p, enum err e)
 		partition_fail(p, e);
 	if (p->state != PARTITION_OPEN)
 		return MIRRORED_OFFLINE;
+	if (e == ERR_PENDING)
+		return MIRRORED_PENDING;
 	return e ? MIRRORED_FULL : MIRRORED_OK;
 }
 

@@ -11,6 +11,7 @@ enum mirrored_result {
 	/* Too few in-sync replicas, too much is uncommitted, or the topic's state admits no more
 	 * records: retry. */
 	MIRRORED_BUSY,
+	MIRRORED_PENDING,     /* wait in the append queue (append_queue.h) */
 	MIRRORED_FULL,        /* this disk or a required follower's: retry */
 	MIRRORED_NEEDS_EPOCH, /* the controller must first raise the leader epoch above `epoch` */
 	MIRRORED_INVALID,     /* a batch is damaged, too large, or of an old format: see `text` */

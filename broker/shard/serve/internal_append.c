@@ -17,7 +17,6 @@
 enum err partition_append_internal(struct partition *p, uint8_t *at, size_t n, int64_t *end)
 {
 	struct plog_batch b = { .header = at, .body = at + BATCH_HEADER_BYTES };
-	struct plog_appended done;
 	enum err e;
 
 	ASSERT(partition_is_leader(p) && n > BATCH_HEADER_BYTES);
@@ -26,16 +25,14 @@ enum err partition_append_internal(struct partition *p, uint8_t *at, size_t n, i
 		return ERR_LIMIT;
 	if (!space_admits_append(p))
 		return ERR_NOSPACE;
-	if ((e = plog_append(p->log, &b, 1, env_wall_ms(p->shard->env), &done))) {
+	if ((e = partition_know_producers(p)) || (e = append_queue_write(p, &b, 1))) {
 		if (!partition_note_full(p, e))
 			partition_fail(p, e);
 		return e;
 	}
-	*end = done.last_offset + 1;
+	*end = plog_end(p->log);
 	counts_add(&p->shard->counts, p->counts, COUNT_BYTES_IN, b.view.size);
 	counts_add(&p->shard->counts, p->counts, COUNT_RECORDS_IN, b.view.n_records);
-	if (done.rolled)
-		persist_producers(p, done.roll_offset);
 	partition_note(p, &b.view, env_wall_ms(p->shard->env));
 	partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
 						   .now_ms = env_mono_ms(p->shard->env),

@@ -11,7 +11,8 @@ struct partition;
 /* One finished batch (batch_builder_finish); its base offset and leader epoch are written here.
  * *end becomes the offset behind it: committed when the high watermark is there.  Only where we
  * lead.  ERR_NOSPACE, ERR_NOFILES: nothing was written, later it may work.  ERR_LIMIT: above 64
- * MiB, more than a follower takes.  Any other error: the partition is offline. */
+ * MiB, more than a follower takes.  ERR_PENDING: see append_queue.h.  Any other error: the
+ * partition is offline. */
 must_check enum err partition_append_internal(struct partition *, uint8_t *batch, size_t n,
 					 int64_t *end);
 /* Appends a transaction marker, and passes it to the coordinator that the partition hosts. */

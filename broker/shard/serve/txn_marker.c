@@ -11,24 +11,36 @@
 #include "broker/shard/partition/listener.h"
 #include "common/base/mark.h"
 
-static enum kerr refusal(const struct marker_call *, struct partition *);
+static enum kerr refusal(struct marker_call *, struct partition *);
 static enum kerr check_epochs(const struct marker_call *, const struct producer_entry *);
 static bool is_written(const struct marker_call *, const struct producer_entry *);
 static bool is_needed(const struct marker_call *, const struct partition *);
 static void committed(struct delayed_produce *, enum kerr);
 static void answer(struct marker_call *, enum kerr);
 
-void marker_work(struct call *call)
+/* Every coordinator retries after this error; it is not sent if the marker waits here. */
+static enum kerr queue_or_refuse(struct marker_call *c, struct partition *p, enum err e)
 {
-	struct marker_call *c = CONTAINER_OF(call, struct marker_call, call);
-	struct partition *p = partition_find(call->to, c->topic_id, c->partition);
-	enum kerr e = refusal(c, p);
+	if (e == ERR_PENDING && !p->shard->is_stopping)
+		append_queue_park(p, &c->queued, c->timeout_ms);
+	return KERR_NOT_ENOUGH_REPLICAS;
+}
 
+static void write_marker(struct append_waiter *w, struct str unused)
+{
+	struct marker_call *c = CONTAINER_OF(w, struct marker_call, queued);
+	struct partition *p = partition_find(c->call.to, c->topic_id, c->partition);
+	enum kerr e = refusal(c, p);
+	enum err err;
+
+	(void)unused;
 	if (e == KERR_NONE)
 		txn_verify_recheck(p, c->producer_id);
 	if (e == KERR_NONE && is_needed(c, p) &&
-	    partition_append_marker(p, &c->marker, c->producer_id, c->producer_epoch))
-		e = KERR_NOT_ENOUGH_REPLICAS;
+	    (err = partition_append_marker(p, &c->marker, c->producer_id, c->producer_epoch)))
+		e = queue_or_refuse(c, p, err);
+	if (w->p)
+		return;
 	if (e != KERR_NONE) {
 		answer(c, e);
 	} else if (p->replica.high_watermark >= p->replica.log_end) {
@@ -39,10 +51,25 @@ void marker_work(struct call *call)
 	}
 }
 
-static enum kerr refusal(const struct marker_call *c, struct partition *p)
+static void fail_queued(struct append_waiter *w, struct partition *p, enum kerr e)
+{
+	(void)p;
+	answer(CONTAINER_OF(w, struct marker_call, queued), e);
+}
+
+void marker_work(struct call *call)
+{
+	struct marker_call *c = CONTAINER_OF(call, struct marker_call, call);
+
+	c->queued = (struct append_waiter){ .retry = write_marker, .fail = fail_queued };
+	write_marker(&c->queued, STR(""));
+}
+
+static enum kerr refusal(struct marker_call *c, struct partition *p)
 {
 	const struct producer_entry *e;
 	enum kerr why;
+	enum err err;
 
 	if (!p || p->state == PARTITION_OPENING)
 		return KERR_NOT_LEADER_OR_FOLLOWER;
@@ -51,8 +78,8 @@ static enum kerr refusal(const struct marker_call *c, struct partition *p)
 		return why;
 	if (p->is_read_only && !copy_state_is_sealed(p))
 		return KERR_READ_ONLY;
-	if (partition_know_producers(p))
-		return KERR_NOT_ENOUGH_REPLICAS; /* repeated by every coordinator */
+	if ((err = partition_know_producers(p)))
+		return queue_or_refuse(c, p, err);
 	if (p->coord && !p->shard->coord_hooks->admits(p))
 		return KERR_COORDINATOR_LOAD_IN_PROGRESS;
 	if (!c->is_from_operator && txn_orphans_block(p, c->producer_id))

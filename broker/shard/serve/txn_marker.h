@@ -4,6 +4,7 @@
  * A marker that is there already is not written again.  The memory is the asker's, until done. */
 #pragma once
 #include "broker/shard/base/call.h"
+#include "broker/shard/partition/append_queue.h"
 #include "broker/shard/serve/delayed_produce.h"
 #include "common/wire/marker.h"
 
@@ -19,6 +20,7 @@ struct marker_call {
 	int32_t timeout_ms;
 	enum kerr error;
 	void *arg; /* the asker's */
+	struct append_waiter queued;
 	struct delayed_produce wait;
 };
 void marker_work(struct call *);

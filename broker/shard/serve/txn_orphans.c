@@ -135,6 +135,31 @@ static bool settle_orphan(const struct txn_orphan *o)
 	return o->outcome != TXN_OUTCOME_PENDING && write_marker(o, e);
 }
 
+/* One at a time, because a partition that fails removes its orphans from the list. */
+static bool settle_first_decided(struct txn_orphans *orphans, struct partition *p)
+{
+	LIST_FOR (o, &orphans->all, struct txn_orphan, node) {
+		if (o->p != p || o->outcome == TXN_OUTCOME_PENDING)
+			continue;
+		list_remove(&o->node);
+		if (!settle_orphan(o) && partition_is_leader(p)) {
+			list_push_back(&orphans->all, &o->node);
+			return false;
+		}
+		mem_free(o);
+		return true;
+	}
+	return false;
+}
+
+void txn_orphans_resume(struct partition *p)
+{
+	struct txn_orphans *orphans = get_orphans(p);
+
+	while (orphans && settle_first_decided(orphans, p))
+		;
+}
+
 /* The list is rotated, because a partition that fails removes its orphans from it. */
 void txn_orphans_settle(struct txn_orphans *orphans)
 {

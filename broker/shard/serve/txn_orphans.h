@@ -28,6 +28,7 @@ struct txn_orphans { /* of a shard */
 };
 
 void txn_orphans_find(struct partition *);
+void txn_orphans_resume(struct partition *); /* a marker may have waited for the log */
 void txn_orphans_forget(struct partition *, enum kerr);
 bool txn_orphans_block(const struct partition *, int64_t producer_id);
 /* Carries out the outcomes that are known.  An orphan stays while its marker cannot be written. */

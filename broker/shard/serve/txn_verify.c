@@ -155,6 +155,7 @@ void txn_verify_recheck(struct partition *p, int64_t producer_id)
 {
 	struct gate *g = find(p, producer_id);
 
+	p->n_rechecks++;
 	if (g)
 		g->is_stale = true;
 }

@@ -7,6 +7,7 @@
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/flushing.h"
+#include "broker/shard/partition/log_upkeep.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/tasks/pass.h"
 #include "broker/shard/dirs/removal.h"
@@ -45,7 +46,7 @@ static int32_t files_max(const struct shard *s)
 
 void maintenance_init(struct shard *s)
 {
-	plog_files_init(&s->files, files_max(s), flushing_before_close);
+	open_files_init(&s->files, files_max(s), log_upkeep_close_files, flushing_before_close);
 	timer_init(&s->care_timer, on_care_timer, s);
 }
 

@@ -492,6 +492,7 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("java.security.auth.login.config", ""),
 	BROKER("log.cache.follower.bytes", "", DYNAMIC),
 	BROKER("log.cache.leader.bytes", "", DYNAMIC),
+	BROKER("log.dir.dirty.bytes.max", ""),
 	BROKER("log.dir.free.bytes.min", "", DYNAMIC),
 	BROKER("log.flush.ack", "", DYNAMIC),
 	BROKER("log.journal.buffer.bytes", ""),

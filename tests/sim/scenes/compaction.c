@@ -188,7 +188,7 @@ static void a_truncation_meets_an_exchange(struct stage *s)
 	bool is_there = false;
 
 	open_table(s, &(struct staging){ .min_isr = 1 }, "delete.retention.ms=100");
-	slow_jobs(s, 2000);
+	slow_jobs(s, 400); /* each append waits for a roll */
 	for (size_t i = 0; i < ARRAY_LEN(records); i++) {
 		acked(s, records[i], ALL);
 		pass_ms(s, 5);
@@ -196,6 +196,7 @@ static void a_truncation_meets_an_exchange(struct stage *s)
 	wait_whole(s);
 	isolate(s, X);
 	acked_by(s, "S1", 1, X);
+	slow_jobs(s, 2000);
 	for (int ms = 0; ms < 60000 && !is_there; ms++) {
 		pass_ms(s, 1);
 		is_there = has_file(s, X, 0, "00000000000000000000.log.swap");

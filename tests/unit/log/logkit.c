@@ -122,7 +122,7 @@ static enum err append_made(struct kit *k, struct kit_batch *made, int n)
 	for (int i = 0; i < n; i++)
 		in[i] = (struct plog_batch){ made[i].bytes, made[i].bytes + BATCH_HEADER_BYTES,
 					     made[i].view };
-	e = plog_append(k->l, in, n, k->now_ms, &out);
+	e = k->append ? k->append(k, in, n) : plog_append(k->l, in, n, k->now_ms, &out);
 	for (int i = 0; i < n; i++) {
 		if (e == ERR_OK)
 			take(k, made[i]);

@@ -20,6 +20,7 @@ struct kit {
 	int n, cap;
 	int64_t end, now_ms;
 	int32_t epoch;
+	enum err (*append)(struct kit *, const struct plog_batch *, int n); /* NULL: plog_append */
 };
 
 void kit_init(struct kit *, uint64_t seed);

@@ -19,6 +19,11 @@ struct many {
 
 static struct many *now; /* whose flush callback it is */
 
+static bool close_files(struct files_user *u)
+{
+	return plog_sleep(plog_owner(u));
+}
+
 static void flush_later(struct files_user *u)
 {
 	struct plog *l = plog_owner(u);
@@ -47,7 +52,7 @@ static void open_all(struct many *m, int32_t n_max)
 	char dir[32];
 
 	now = m;
-	plog_files_init(&m->files, n_max, flush_later);
+	open_files_init(&m->files, n_max, close_files, flush_later);
 	for (int i = 0; i < LOGS; i++) {
 		struct plog_options o = { .dir = dir, .config = kit_config(), .clean = true };
 

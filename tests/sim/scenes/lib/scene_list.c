@@ -1,5 +1,6 @@
 /* scene_list.c - the list of all scenes, and how one is played. */
 #include "tests/sim/mirror/mirror_run.h"
+#include "tests/sim/scenes/appends.h"
 #include "tests/sim/scenes/lib/scene_group.h"
 #include "tests/sim/scenes/lib/scene_silent.h"
 #include "tests/sim/scenes/lib/scene_trash.h"
@@ -20,7 +21,7 @@ static const struct scene *const tables[] = {
 	producer_scenes,   compaction_scenes,  group_scenes,    transaction_scenes, power_scenes,
 	restore_scenes,    offset_scenes,      clock_scenes,    full_disk_scenes,   history_scenes,
 	trash_scenes,      isolation_scenes,   mirror_scenes,   share_scenes,       load_scenes,
-	journal_scenes,    missing_dir_scenes, slow_scenes,
+	journal_scenes,    missing_dir_scenes, slow_scenes,     append_scenes,
 };
 
 static bool play_in(uint64_t seed, int step, const struct scene *, bool is_loud);

@@ -269,7 +269,8 @@ static void read_log(const struct partition *p, struct text *out)
 
 	for (int64_t at = plog_start(p->log); at < plog_end(p->log);) {
 		struct plog_read part;
-		enum err e = plog_read(p->log, at, plog_end(p->log), sizeof(bytes), true, &part);
+		enum err e = plog_read(cluster_get_log(p), at, plog_end(p->log), sizeof(bytes),
+				       true, &part);
 		struct batch b;
 
 		ASSERT(!e && part.n > 0);
