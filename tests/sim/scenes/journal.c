@@ -195,11 +195,10 @@ static void expect_after_kill(struct stage *s, int n_records)
 static void a_kill_loses_no_buffered_record(struct stage *s)
 {
 	open_with_journal(s, (struct staging){ .brokers = 1, .rf = 1 });
-	slow_jobs(s, 100);
+	stage_machine(s, X)->hung_until_us = s->cluster->world->now_us + SECOND / 10;
 	send_on_to(s, records[JOURNALED], ALL, X);
 	pass_ms(s, 10);
 	expect(s, is_buffering(s) && !s->sent->is_answered, "a record that waits for its sync");
-	slow_jobs(s, 0);
 	expect_after_kill(s, JOURNALED + 1);
 }
 
