@@ -1,6 +1,6 @@
 /* dirty_bytes.h - limits the unflushed bytes of a log directory: log.dir.dirty.bytes.max.
  *
- * With too many dirty pages the kernel makes every writing thread sleep, and so a whole shard.  From
+ * With too many dirty pages the kernel pauses every writing thread, and so a whole shard.  From
  * half the limit on, logs are flushed.  A log's appends wait when it holds four times as much as
  * the directory has left, so the heaviest logs wait first and leave room for the others.  Bytes are
  * counted in units of 1/4096 of the limit; a log with less than one is left alone. */

@@ -240,7 +240,7 @@ static enum err append_all(struct partition *p, const struct fetch_response_part
 	return plog_failed(p->log) ? ERR_IO : write_piece(p, &piece);
 }
 
-/* False: there should be none.  What the leader compacted has them, and they are ours from now on. */
+/* False: there should be none.  A log that the leader has compacted has some. */
 static bool accept_holes(struct partition *p, const struct fetch_response_partition *r)
 {
 	if (!r->has_holes && !p->conf.is_compacted)

@@ -26,7 +26,7 @@ mutant a_journal_entry_is_unpinned_before_its_segment_is_synced broker/log/journ
 	's/l->recovery_point\); \/\* a flush may/INT64_MAX); \/* a flush may/'
 by scene/a_record_with_acks_1_is_in_its_segment
 mutant acks_1_leaves_its_record_in_the_buffer broker/shard/serve/append.c \
-	's/plog_stop_buffering\(p->log\)/false/'
+	's/flushing_stop_buffering\(p\)/false/'
 by scene/an_idle_log_writes_its_buffer
 mutant an_idle_log_keeps_its_buffer broker/shard/partition/flushing.c \
 	's/&p->buffer_timer, BUFFER_MS/\&p->buffer_timer, 100 * BUFFER_MS/'
