@@ -424,6 +424,9 @@ static void check_time_index(const struct spot *s, int64_t timestamp_ms)
 	enum err e = plog_find_time(cluster_get_log(s->p), timestamp_ms, r->high_watermark, &found);
 	int32_t i = batch_at(v, r->log_start);
 
+	/* A lent log takes over a new start when it returns, and serves no lookup before. */
+	if (plog_start(cluster_get_log(s->p)) < plog_start(s->p->log))
+		return;
 	while (i >= 0 && i < v->n_batches && v->batches[i].max_timestamp_ms < timestamp_ms)
 		i++;
 	if (i < 0 || i >= v->n_batches || v->batches[i].base_offset >= r->high_watermark) {

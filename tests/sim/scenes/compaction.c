@@ -203,6 +203,8 @@ static void a_truncation_meets_an_exchange(struct stage *s)
 	}
 	expect(s, is_there, "an exchange to begin");
 	slow_jobs(s, 1);
+	stage_machine(s, X)->hung_until_us = s->cluster->world->now_us + 2 * SECOND;
+	(void)wait_new_leader(s, X);
 	mend_all(s);
 	acked_by(s, "C1", ALL, wait_new_leader(s, X));
 	wait_whole(s);
