@@ -49,6 +49,14 @@ static bool has_urgent(const struct follow *f)
 	return false;
 }
 
+static bool has_fetching(const struct follow *f)
+{
+	LIST_FOR (p, &f->members, struct partition, follow.node)
+		if (p->follow.state == FOLLOW_FETCHING)
+			return true;
+	return false;
+}
+
 static void ask_ranges(struct follow *f)
 {
 	LIST_FOR (p, &f->members, struct partition, follow.node)
@@ -110,6 +118,8 @@ void follow_ask_more(struct follow *f)
 	note_space_changes(f);
 	if (!is_stored(f))
 		return; /* follow_flushed */
+	if (f->n_held > 0 && !has_fetching(f))
+		return; /* the leader would respond at once to a session without partitions */
 	if (!is_first_out && !is_second_out)
 		send_fetch(f, ASKED_FETCH);
 	else if (is_first_out != is_second_out && f->session_id != 0 && has_urgent(f))
@@ -198,23 +208,8 @@ static int32_t piece(const struct partition *p)
 		       : max;
 }
 
-/* A member may have returned to the session before the leader heard that it left. */
-static void drop_returned(struct follow *f)
-{
-	int32_t n = 0;
-
-	for (const struct forgotten *x = f->forgotten; f->n_forgotten > 0; x++, f->n_forgotten--) {
-		const struct partition *p = partition_find(f->shard, x->topic_id, x->partition);
-
-		if (!p || p->follow.at != f || !p->follow.in_session)
-			f->forgotten[n++] = *x;
-	}
-	f->n_forgotten = n;
-}
-
 static void fill_forgotten(struct follow *f, struct fetch_request *in)
 {
-	drop_returned(f);
 	if (f->session_id != 0 && f->n_forgotten > 0) {
 		in->forgotten_topics_data = schema_new(&fetch_request_forgotten_topic_schema,
 						       &f->arena, f->n_forgotten);
