@@ -67,6 +67,7 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	maintenance_init(s);
 	cold_read_init(s);
 	flushing_init(s);
+	append_queue_init_shard(s);
 	s->dynamic = b->conf->dynamic;
 	if (id == 0)
 		atomic_store(&b->free_bytes_min, s->dynamic.free_bytes_min);

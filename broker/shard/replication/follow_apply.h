@@ -8,6 +8,7 @@ enum follow_verdict {
 	FOLLOW_REST,      /* refused: after replica.fetch.backoff.ms */
 	FOLLOW_WAIT,      /* throttled: when follower.replication.throttled.rate allows */
 	FOLLOW_CUT,       /* a job truncates the log: until follow_end_cut */
+	FOLLOW_HOLD,      /* the rest of the response waits in the append queue */
 	FOLLOW_ASK_RANGE, /* our offset is outside the leader's log */
 	FOLLOW_GIVE_UP,   /* fenced in our own epoch: wait for metadata */
 	FOLLOW_DEAD,      /* the log failed: the partition is offline */

@@ -15,6 +15,7 @@
 
 #define MEMBERS_PER_WAIT 256
 #define WAIT_MS_MAX 3000 /* well below the patience with the leader */
+#define HELD_WAIT_MS 5   /* without a session, no second fetch ends the poll for a held member */
 
 static void send_fetch(struct follow *, enum asked_kind);
 static void fill_fetch(struct follow *, struct fetch_request *);
@@ -48,6 +49,14 @@ static bool has_urgent(const struct follow *f)
 	return false;
 }
 
+static bool has_fetching(const struct follow *f)
+{
+	LIST_FOR (p, &f->members, struct partition, follow.node)
+		if (p->follow.state == FOLLOW_FETCHING)
+			return true;
+	return false;
+}
+
 static void ask_ranges(struct follow *f)
 {
 	LIST_FOR (p, &f->members, struct partition, follow.node)
@@ -70,7 +79,7 @@ static bool is_stored(const struct follow *f)
 	if (f->session_id != 0)
 		return true;
 	LIST_FOR (p, &f->members, struct partition, follow.node)
-		if (!flushing_is_over(p))
+		if (!p->follow.held && !flushing_is_over(p))
 			return false;
 	return true;
 }
@@ -109,6 +118,8 @@ void follow_ask_more(struct follow *f)
 	note_space_changes(f);
 	if (!is_stored(f))
 		return; /* follow_flushed */
+	if (f->n_held > 0 && !has_fetching(f))
+		return; /* the leader would respond at once to a session without partitions */
 	if (!is_first_out && !is_second_out)
 		send_fetch(f, ASKED_FETCH);
 	else if (is_first_out != is_second_out && f->session_id != 0 && has_urgent(f))
@@ -133,6 +144,8 @@ static void send_fetch(struct follow *f, enum asked_kind kind)
 		in.min_bytes = f->linger.min_bytes;
 		in.max_wait_ms = i32_min(in.max_wait_ms, c->fetch_linger_ms);
 	}
+	if (f->session_id == 0 && f->n_held > 0)
+		in.max_wait_ms = i32_min(in.max_wait_ms, HELD_WAIT_MS);
 	in.max_bytes = c->fetch_response_bytes;
 	in.session_id = f->session_id;
 	in.session_epoch = f->session_epoch;

@@ -188,7 +188,7 @@ static void a_truncation_meets_an_exchange(struct stage *s)
 	bool is_there = false;
 
 	open_table(s, &(struct staging){ .min_isr = 1 }, "delete.retention.ms=100");
-	stage_machine(s, X)->job_us_more = 2 * SECOND;
+	slow_jobs(s, 400); /* each append waits for a roll */
 	for (size_t i = 0; i < ARRAY_LEN(records); i++) {
 		acked(s, records[i], ALL);
 		pass_ms(s, 5);
@@ -196,15 +196,15 @@ static void a_truncation_meets_an_exchange(struct stage *s)
 	wait_whole(s);
 	isolate(s, X);
 	acked_by(s, "S1", 1, X);
+	slow_jobs(s, 2000);
 	for (int ms = 0; ms < 60000 && !is_there; ms++) {
 		pass_ms(s, 1);
 		is_there = has_file(s, X, 0, "00000000000000000000.log.swap");
 	}
 	expect(s, is_there, "an exchange to begin");
-	stage_machine(s, X)->job_us_more = 0;
-	pause_node(s, X); /* until no follower would take S1 from it any more */
+	slow_jobs(s, 1);
+	stage_machine(s, X)->hung_until_us = s->cluster->world->now_us + 2 * SECOND;
 	(void)wait_new_leader(s, X);
-	resume_node(s, X);
 	mend_all(s);
 	acked_by(s, "C1", ALL, wait_new_leader(s, X));
 	wait_whole(s);

@@ -115,7 +115,7 @@ static void open_rig(void)
 	list_init(&r.p.in_refused_reads);
 	map_init(&r.shard.partitions, 1);
 	map_put(&r.shard.partitions, partition_key(r.p.topic_id, 0), &r.p);
-	plog_files_init(&r.shard.files, FILES_MIN, NULL);
+	open_files_init(&r.shard.files, FILES_MIN, NULL, NULL);
 	cold_read_init(&r.shard);
 	plog_share_files(r.p.log, &r.shard.files, &r.p);
 }

@@ -396,7 +396,7 @@ static void attach_loader(void)
 	list_init(&r.p.watches);
 	list_init(&r.p.cold_loads);
 	list_init(&r.p.disk_waiters);
-	plog_files_init(&r.shard.files, FILES_MIN, NULL);
+	open_files_init(&r.shard.files, FILES_MIN, NULL, NULL);
 	cold_read_init(&r.shard);
 	plog_share_files(r.p.log, &r.shard.files, &r.p);
 }
