@@ -186,7 +186,7 @@ void log_snapshot_merge(struct log_snapshot *s, struct plog *l)
 		for (int32_t i = 0; i < s->copy->n; i++)
 			merge_segment(s, l, &s->copy->v[i]);
 		open_files_use(&l->files);
-		s->is_outdated = s->err == ERR_NOFILES && open_files_squeeze(&l->files);
+		s->is_outdated = s->err == ERR_NOFILES && open_files_reclaim(l->files.home);
 	}
 	free_copy(s->copy);
 	s->copy = NULL;

@@ -57,6 +57,17 @@ static bool has_fetching(const struct follow *f)
 	return false;
 }
 
+/* Does a member wait for a job on its log? */
+static bool has_waiting(const struct follow *f)
+{
+	if (f->n_held > 0)
+		return true;
+	LIST_FOR (p, &f->members, struct partition, follow.node)
+		if (p->discarding.is_cutting)
+			return true;
+	return false;
+}
+
 static void ask_ranges(struct follow *f)
 {
 	LIST_FOR (p, &f->members, struct partition, follow.node)
@@ -79,7 +90,7 @@ static bool is_stored(const struct follow *f)
 	if (f->session_id != 0)
 		return true;
 	LIST_FOR (p, &f->members, struct partition, follow.node)
-		if (!p->follow.held && !flushing_is_over(p))
+		if (p->follow.state == FOLLOW_FETCHING && !flushing_is_over(p))
 			return false;
 	return true;
 }
@@ -118,7 +129,7 @@ void follow_ask_more(struct follow *f)
 	note_space_changes(f);
 	if (!is_stored(f))
 		return; /* follow_flushed */
-	if (f->n_held > 0 && !has_fetching(f))
+	if (!has_fetching(f) && has_waiting(f))
 		return; /* the leader would respond at once to a session without partitions */
 	if (!is_first_out && !is_second_out)
 		send_fetch(f, ASKED_FETCH);
@@ -144,7 +155,7 @@ static void send_fetch(struct follow *f, enum asked_kind kind)
 		in.min_bytes = f->linger.min_bytes;
 		in.max_wait_ms = i32_min(in.max_wait_ms, c->fetch_linger_ms);
 	}
-	if (f->session_id == 0 && f->n_held > 0)
+	if (f->session_id == 0 && has_waiting(f))
 		in.max_wait_ms = i32_min(in.max_wait_ms, HELD_WAIT_MS);
 	in.max_bytes = c->fetch_response_bytes;
 	in.session_id = f->session_id;

@@ -1,7 +1,7 @@
 /* exchange_run.h - runs the steps of segment_swap.h for compaction and repair.
  *
  * Only the renames borrow the log, so appends do not wait for the syncs between them.  A partition
- * that fails or is dropped on the way is left as after a crash. */
+ * that fails on the way is left as after a crash. */
 #pragma once
 #include "broker/log/segment_swap.h"
 #include "broker/shard/partition/log_change.h"
