@@ -235,6 +235,8 @@ void fetch_nothing_for(struct stage *s, int consumer, int broker, int64_t ms)
 
 void begin_waiting_fetch(struct stage *s, int consumer, int broker)
 {
+	/* A Metadata request on the same connection would end the long poll. */
+	get_consumer(s, consumer)->client.is_stale = false;
 	get_consumer(s, consumer)->wait_ms = LONG_WAIT_MS;
 	run_in_turn(get_session(s, consumer, broker), fetch_now);
 	pass_ms(s, SHORT_WAIT_MS);
