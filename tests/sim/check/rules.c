@@ -93,6 +93,8 @@ static const struct rule rules[] = {
 	{ 86, "a record is archived only after its dead letter is committed" },
 	{ 87, "a read_committed share group gets no record of an open or aborted transaction" },
 	{ 88, "without faults, a share group finishes all records" },
+	/* disks: disk_cache.c */
+	{ 91, "a shard uses only cached pages, and neither syncs nor changes a directory" },
 };
 
 const struct rule *rule_find(int number)

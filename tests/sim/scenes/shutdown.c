@@ -72,7 +72,8 @@ static void the_next_leader_hears_of_it_late(struct stage *s)
 static void what_was_passed_on_is_passed_on_once(struct stage *s)
 {
 	open_stage(s, &(struct staging){ .min_isr = 2 });
-	acked(s, "M1", ALL);
+	send_on(s, "M1", ALL); /* on the connection of M2: X soon accepts no new one */
+	then_acked(s, "M1");
 	ask_to_stop(s, X);
 	(void)wait_new_leader(s, X);
 	wait_follower(s, X);

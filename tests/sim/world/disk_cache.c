@@ -1,21 +1,14 @@
 /* disk_cache.c - see disk_cache.h. */
 #include "tests/sim/world/disk_cache.h"
 
-#include <execinfo.h>
-#include <stdio.h>
-#include <stdlib.h>
-
-#define FRAMES_MAX 12
+#include "tests/sim/check/rules.h"
 
 void disk_note_wait(const struct disk *d, const char *operation)
 {
 	const struct actor *a = d->world->running;
-	void *frames[FRAMES_MAX];
 
-	if (!a || !a->machine->must_not_wait || d->world->is_watched || !getenv("SIM_WAITS"))
-		return;
-	fprintf(stderr, "a shard waits for its disk: %s\n", operation);
-	backtrace_symbols_fd(frames, backtrace(frames, FRAMES_MAX), fileno(stderr));
+	if (a && a->machine->must_not_wait && !d->world->is_watched)
+		rule_broken(91, "%s on %s", operation, a->machine->name);
 }
 
 static bool is_tracked(const struct disk *d, int64_t n)
