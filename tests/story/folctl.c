@@ -41,7 +41,7 @@ static void on_accept(void *x, struct env *env, struct conn *conn)
 {
 	struct folworld *w = x;
 
-	w->link = rpc_accept(env, conn, &weir__request__descriptor, &events, w);
+	(void)rpc_accept(env, conn, &weir__request__descriptor, &events, w);
 }
 
 static void on_down(void *x, struct rpc *rpc, enum err why)
@@ -70,6 +70,7 @@ static void on_call(void *x, struct rpc *rpc, uint64_t id, const ProtobufCMessag
 	r.status = &status;
 	r.body_case = WEIR__RESPONSE__BODY_REGISTERED_BROKER;
 	r.registered_broker = &in;
+	w->link = rpc; /* not the watchdog's connection, which makes no call */
 	(void)rpc_reply(rpc, id, &r.base);
 	push_all(w);
 }

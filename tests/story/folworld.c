@@ -149,7 +149,7 @@ static void on_frame(void *x, struct conn *conn, struct buf *frame)
 	reader_init(&r, frame->at, frame->len);
 	e = request_header_decode(&r, &h);
 	ASSERT(!e);
-	*q = (struct fol_question){ h.api_key, h.api_version, h.correlation_id, 0, 0 };
+	*q = (struct fol_question){ h.api_key, h.api_version, h.correlation_id, 0, 0, false };
 	l->n_asked++;
 	text_printf(l->world->tale, "1 > asks %d:", id_of(l));
 	if (h.api_key == API_FETCH)
@@ -158,6 +158,9 @@ static void on_frame(void *x, struct conn *conn, struct buf *frame)
 		hear_offsets(l, q, &r);
 	text_printf(l->world->tale, "\n");
 	buf_put(frame);
+	/* A second fetch ends a long poll.  One that names offsets is left to the story. */
+	if (h.api_key == API_FETCH && l->n_asked == 2 && l->asked[0].only_forgets)
+		(void)fol_answer(l->world, id_of(l), &(struct fol_answer){ .partition = -1 });
 }
 
 static void hear_fetch(struct fol_leader *l, struct fol_question *q, struct reader *r)
@@ -171,6 +174,7 @@ static void hear_fetch(struct fol_leader *l, struct fol_question *q, struct read
 	e = schema_decode(&fetch_request_schema, q->version, r, &arena, &in);
 	ASSERT(!e);
 	q->session = in.session_id;
+	q->only_forgets = in.n_topics == 0 && in.n_forgotten_topics_data > 0;
 	text_printf(t, in.session_id == 0 ? " anew" : "");
 	for (int32_t i = 0; i < in.n_topics; i++)
 		for (int32_t k = 0; k < in.topics[i].n_partitions; k++) {

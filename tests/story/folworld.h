@@ -17,6 +17,7 @@ struct fol_question {
 	int16_t key, version;
 	int32_t correlation, session;
 	int64_t timestamp; /* of ListOffsets */
+	bool only_forgets;
 };
 struct fol_leader {
 	struct folworld *world;
