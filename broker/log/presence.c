@@ -2,6 +2,7 @@
 #include "broker/log/presence.h"
 
 #include "broker/log/state.h"
+#include "common/base/arena.h"
 
 struct log_presence {
 	bool lacks_segment; /* one was not found when it was opened */
@@ -9,13 +10,15 @@ struct log_presence {
 	char path[];
 };
 
-struct log_presence *log_presence_new(const struct plog *l)
+struct log_presence *log_presence_new(const struct plog *l, struct arena *mem)
 {
 	char path[SEGMENT_PATH_MAX];
 	struct log_presence *p;
+	size_t bytes;
 
 	segment_path(path, &l->home, l->v[l->n - 1].base, ".log");
-	p = mem_alloc(sizeof(*p) + strlen(path) + 1);
+	bytes = sizeof(*p) + strlen(path) + 1;
+	p = mem ? arena_must(mem, bytes) : mem_alloc(bytes);
 	memcpy(p->path, path, strlen(path) + 1);
 	p->id = l->active_id;
 	for (int32_t i = 0; i < l->n; i++)
@@ -30,7 +33,7 @@ bool log_presence_check(struct env *env, const struct log_presence *p)
 
 bool plog_is_there(const struct plog *l)
 {
-	struct log_presence *p = log_presence_new(l);
+	struct log_presence *p = log_presence_new(l, NULL);
 	bool is_there = log_presence_check(l->home.env, p);
 
 	mem_free(p);

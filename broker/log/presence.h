@@ -5,5 +5,7 @@
 
 /* The file that a log expects.  It is outdated once the log itself removes or renames that. */
 struct log_presence;
-struct log_presence *log_presence_new(const struct plog *); /* for mem_free; makes no file call */
+struct arena;
+/* Makes no file call.  Without an arena the result is for mem_free. */
+struct log_presence *log_presence_new(const struct plog *, struct arena *);
 bool log_presence_check(struct env *, const struct log_presence *); /* blocks */

@@ -178,7 +178,7 @@ static void diagnose_directory(struct partition *p)
 	*d = (struct diagnosis){ .job = { .work = run_diagnosis, .done = free_diagnosis },
 				 .dirs = dirs,
 				 .dir = p->dir,
-				 .presence = log_presence_new(p->log) };
+				 .presence = log_presence_new(p->log, NULL) };
 	partition_submit(p, &d->job);
 }
 

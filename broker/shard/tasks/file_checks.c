@@ -24,6 +24,7 @@ struct file_checks {
 	int dir;
 	bool is_submitted;
 	struct file_check *first;
+	struct arena mem; /* of the checks; reused, so that a steady load allocates nothing */
 };
 
 /* Appends to a removed file succeed, so a log that has grown is always due. */
@@ -45,12 +46,13 @@ void file_checks_add(struct partition *p)
 	if (!*all) {
 		*all = mem_alloc(sizeof(**all));
 		**all = (struct file_checks){ .shard = p->shard, .dir = p->dir };
+		arena_init(&(*all)->mem, SIZE_MAX);
 	}
-	c = mem_alloc(sizeof(*c));
+	c = arena_must(&(*all)->mem, sizeof(*c));
 	*c = (struct file_check){ .next = (*all)->first,
 				  .topic_id = p->topic_id,
 				  .number = p->number,
-				  .presence = log_presence_new(p->log) };
+				  .presence = log_presence_new(p->log, &(*all)->mem) };
 	(*all)->first = c;
 	p->seen_end = plog_end(p->log);
 }
@@ -88,17 +90,6 @@ static void submit_confirmation(struct shard *s, const struct file_check *c)
 	log_change_submit(p, change);
 }
 
-static void free_checks(struct file_checks *all)
-{
-	for (struct file_check *c = all->first, *next; c; c = next) {
-		next = c->next;
-		mem_free(c->presence);
-		mem_free(c);
-	}
-	all->shard->file_checks[all->dir] = NULL;
-	mem_free(all);
-}
-
 static void run_checks(struct job *job)
 {
 	struct file_checks *all = CONTAINER_OF(job, struct file_checks, job);
@@ -114,7 +105,9 @@ static void finish_checks(struct job *job)
 	for (const struct file_check *c = all->first; c; c = c->next)
 		if (c->is_missing)
 			submit_confirmation(all->shard, c);
-	free_checks(all);
+	all->first = NULL;
+	all->is_submitted = false;
+	arena_reset(&all->mem);
 }
 
 void file_checks_submit(struct shard *s)
@@ -122,7 +115,7 @@ void file_checks_submit(struct shard *s)
 	for (int dir = 0; dir < BROKER_DIRS_MAX; dir++) {
 		struct file_checks *all = s->file_checks[dir];
 
-		if (!all || all->is_submitted)
+		if (!all || !all->first || all->is_submitted)
 			continue;
 		all->is_submitted = true;
 		all->job = (struct job){ .disk = dirs_get_disk(dir),
@@ -134,7 +127,9 @@ void file_checks_submit(struct shard *s)
 
 void file_checks_free(struct shard *s)
 {
-	for (int dir = 0; dir < BROKER_DIRS_MAX; dir++)
+	for (int dir = 0; dir < BROKER_DIRS_MAX; dir++) {
 		if (s->file_checks[dir])
-			free_checks(s->file_checks[dir]);
+			arena_fini(&s->file_checks[dir]->mem);
+		mem_free(s->file_checks[dir]);
+	}
 }
