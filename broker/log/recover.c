@@ -352,6 +352,23 @@ static enum err drop_journal_id(struct plog *l)
 	return e == ERR_NOSPACE ? ERR_OK : e;
 }
 
+/* The last process may have been killed between a cut and its sync, and the scan may have removed
+ * segments.  What a full disk refuses is repeated by plog_rewrite or plog_settle_cut. */
+static enum err sync_found_cuts(struct plog *l, bool was_syncing)
+{
+	struct segment *s = plog_active(l);
+	enum err e = ERR_OK;
+
+	if (was_syncing && !(e = segment_open(&l->home, s))) {
+		e = s->file->ops->sync(s->file);
+		l->owes_rewrite |= e == ERR_NOSPACE;
+	}
+	l->has_unsynced_cut |= was_syncing;
+	if (!e && l->has_unsynced_cut)
+		e = plog_settle_cut(l);
+	return e == ERR_NOSPACE ? ERR_OK : e;
+}
+
 /* See the picture above; every step leaves a directory from which the next start
  * can begin again. */
 enum err plog_load(struct plog *l, const struct plog_options *o, struct plog_recovery *rec)
@@ -385,6 +402,8 @@ enum err plog_load(struct plog *l, const struct plog_options *o, struct plog_rec
 		e = plog_sync_begins(l->home.env, l->dir);
 	if (e == ERR_OK)
 		e = settle_end(l, &known, o->clean || is_empty(l, &names), rec);
+	if (e == ERR_OK && !o->clean)
+		e = sync_found_cuts(l, names.was_syncing);
 	/* The scan has moved the point past what no flush had covered. */
 	if (e == ERR_OK && l->recovery_point > i64_max(known.recovery_point, l->start)) {
 		e = l->owes_rewrite ? ERR_NOSPACE : plog_sync_home(l->home.env, l->dir);

@@ -104,7 +104,7 @@ static enum err remove_later(struct scan *sc, int32_t keep, bool quarantine)
 		struct segment *s = plog_active(l);
 		char from[SEGMENT_PATH_MAX], to[SEGMENT_PATH_MAX];
 
-		l->names_changed = true;
+		l->names_changed = l->has_unsynced_cut = true;
 		if (quarantine && s->bytes > 0) {
 			segment_path(from, &l->home, s->base, ".log");
 			segment_path(to, &l->home, s->base, ".log.corrupt");

@@ -1,7 +1,11 @@
 /* truncate.c - truncates a log, restarts it at another offset, or raises its start offset.
  *
  * Files are removed from the newest to the oldest, so that a crash half way leaves a log that ends
- * earlier, not one with a hole. */
+ * earlier, not one with a hole.
+ *
+ * A cut is synced before anything is written in its place.  Otherwise a power failure could mix old
+ * and new bytes into a log that passes every check, because a batch's CRC covers neither its leader
+ * epoch nor the batch before it. */
 #include "broker/log/start_marker.h"
 #include "broker/log/state.h"
 
@@ -11,6 +15,7 @@ static enum err drop_segments(struct plog *, int32_t keep);
 static enum err cut_active(struct plog *, int64_t offset);
 static enum err cut_index(struct plog *, enum index_kind, enum index_field, int64_t below);
 static void note_cut(struct plog *);
+static enum err mark_cut(struct plog *);
 static enum err sync_cut(struct plog *);
 static enum err sync_beginning(struct plog *);
 
@@ -41,6 +46,8 @@ enum err plog_truncate(struct plog *l, int64_t offset)
 		return e;
 	if (end < l->start && (e = start_marker_remove(l->home.env, l->dir)))
 		return plog_fail(l, e);
+	if ((e = mark_cut(l)) != ERR_OK)
+		return plog_fail(l, e);
 	e = segment_finish(&l->home, plog_active(l), &l->writer);
 	if (e == ERR_OK)
 		e = drop_segments(l, plog_segment_of(l, offset) + 1);
@@ -49,23 +56,25 @@ enum err plog_truncate(struct plog *l, int64_t offset)
 	if (e == ERR_NOSPACE && l->n == n && plog_bytes(l) == bytes)
 		return e; /* the first step was refused */
 	note_cut(l);
-	if (e == ERR_OK && l->config.flushes_always)
-		e = sync_cut(l);
-	return e == ERR_OK ? ERR_OK : plog_fail_midway(l, e);
+	return e == ERR_OK ? sync_cut(l) : plog_fail_midway(l, e);
 }
 
-/* Otherwise a power failure before the next append brings the records back.  The marker
- * (sync_marker.c) is left to the next flush, as is the sync without a descriptor for the marker. */
+/* After a kill before the sync, the marker (sync_marker.c) makes the next start sync the cut. */
+static enum err mark_cut(struct plog *l)
+{
+	enum err e = plog_sync_begins(l->home.env, l->dir);
+
+	return e == ERR_NOFILES ? ERR_OK : e;
+}
+
 static enum err sync_cut(struct plog *l)
 {
 	struct segment *s = plog_active(l);
-	enum err e;
+	enum err e = s->dirty && s->file ? s->file->ops->sync(s->file) : ERR_OK;
 
-	if (!s->dirty || !s->file)
-		return ERR_OK;
-	if ((e = plog_sync_begins(l->home.env, l->dir)))
-		return e == ERR_NOFILES ? ERR_OK : e;
-	return s->file->ops->sync(s->file);
+	if (!e && !l->flush && !l->is_marked && !l->owes_rewrite && !l->has_unsynced_cut)
+		e = plog_sync_ended(l->home.env, l->dir);
+	return e ? plog_fail_midway(l, e) : ERR_OK;
 }
 
 /* What the cut needs is opened before anything is changed; segments that go make room for the rest.
@@ -190,14 +199,15 @@ enum err plog_settle_cut(struct plog *l)
 enum err plog_cut_tail(struct plog *l)
 {
 	struct segment *s = plog_active(l);
-	enum err e = s->file->ops->truncate(s->file, s->bytes);
 	int64_t bytes;
+	bool has_tail = s->file->ops->size(s->file, &bytes) != ERR_OK || bytes != s->bytes;
+	enum err e = has_tail ? mark_cut(l) : ERR_OK;
 
-	if (e == ERR_NOSPACE && s->file->ops->size(s->file, &bytes) == ERR_OK && bytes == s->bytes)
+	if (!e && (e = s->file->ops->truncate(s->file, s->bytes)) == ERR_NOSPACE && !has_tail)
 		e = ERR_OK;
 	s->dirty = true;
 	l->has_torn_tail = e == ERR_NOSPACE;
-	return e;
+	return !e && has_tail ? sync_cut(l) : e;
 }
 
 /* Everything from the first batch that reaches past `offset` on goes. */

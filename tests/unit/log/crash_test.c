@@ -135,3 +135,71 @@ TEST(losing_the_power_at_any_call_loses_nothing_synced)
 				break;
 		}
 }
+
+#define FIRST_SEGMENT KIT_DIR "/00000000000000000000.log"
+
+static int64_t measure_segment(struct kit *k)
+{
+	const uint8_t *at;
+	int64_t n = -1;
+
+	EXPECT(fakefs_get(&k->fs, FIRST_SEGMENT, &at, &n));
+	return n;
+}
+
+static void open_with_two_batches(struct kit *k)
+{
+	kit_init(k, 1);
+	EXPECT_OK(kit_open(k));
+	EXPECT_OK(kit_append_one(k, 0, 1, 10, k->now_ms));
+	EXPECT_OK(kit_append_one(k, 1, 1, 10, k->now_ms));
+	kit_flush(k);
+}
+
+/* Bytes that came back could mix with those of the next append. */
+static void expect_durable_size(struct kit *k)
+{
+	int64_t bytes = plog_bytes(k->l);
+
+	kit_crash(k);
+	fakefs_power_loss(&k->fs);
+	EXPECT_EQ(measure_segment(k), bytes);
+	kit_fini(k);
+}
+
+TEST(a_truncation_is_durable_even_after_a_kill_at_any_call)
+{
+	enum err e = ERR_IO;
+
+	for (int64_t calls = 0; e && calls < 100; calls++) {
+		struct kit k;
+
+		open_with_two_batches(&k);
+		k.fs.fail_after = calls;
+		k.fs.fail_kinds = FAKE_ANY;
+		e = plog_truncate(k.l, 1);
+		k.fs.fail_after = -1;
+		if (e) {
+			kit_crash(&k);
+			EXPECT_OK(kit_open(&k));
+		}
+		expect_durable_size(&k);
+	}
+	EXPECT_OK(e);
+}
+
+TEST(the_cut_of_a_torn_tail_is_durable)
+{
+	struct kit k;
+	uint8_t *bytes;
+	int64_t n;
+
+	open_with_two_batches(&k);
+	bytes = kit_read_all(&k, &n);
+	kit_crash(&k);
+	fakefs_put(&k.fs, FIRST_SEGMENT, bytes, n - 1);
+	mem_free(bytes);
+	EXPECT_OK(kit_open(&k));
+	EXPECT_EQ(plog_end(k.l), 1);
+	expect_durable_size(&k);
+}
