@@ -44,18 +44,6 @@ static enum err write_piece(struct partition *, struct piece *);
 
 static const struct discard behind_leader = { DISCARD_BEHIND_LEADER, EVIDENCE_LEADER_LOG_START };
 
-/* A leader cannot compare records that it has deleted.  If they are all that this replica has, its
- * last ones may never have been committed, and a restart could bring them back above the log start.
- * The leader's log start cannot pass such records of a replica in the ISR. */
-static bool has_uncompared_tail(const struct partition *p, const struct fetch_response_partition *r)
-{
-	const struct replica *self = &p->replica;
-
-	return r->log_start_offset == self->log_end && self->high_watermark < self->log_end &&
-	       epoch_cache_latest(&p->epochs) < self->leader_epoch &&
-	       !(self->isr & replica_mask_of(self, &self->self, 1));
-}
-
 /* Errors first, then divergence, then records; the leader's marks are believed only at the end. */
 enum follow_verdict follow_apply(struct partition *p, const struct fetch_response_partition *r)
 {
@@ -69,7 +57,7 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 		return refused(p, r->error_code);
 	if (r->diverging_epoch.end_offset >= 0 || r->diverging_epoch.epoch >= 0)
 		return truncate_log(p, r);
-	if (has_uncompared_tail(p, r))
+	if (reconcile_has_uncompared_tail(p, r->log_start_offset))
 		return restart_log(p, r->log_start_offset, behind_leader, NULL);
 	p->reconcile.checkpointed_high_watermark = 0;
 	if (r->tombstones_removed_to > p->reconcile.tombstones_removed_to) {

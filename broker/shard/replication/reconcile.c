@@ -201,6 +201,20 @@ bool reconcile_missed_tombstones(const struct partition *p, int64_t leaders)
 	return divergence_missed_tombstones(&f, leaders, p->reconcile.tombstones_removed_to);
 }
 
+/* A leader cannot compare records that it has deleted.  If they are all that this replica has, its
+ * last ones may never have been committed, and a restart could bring them back above the log start.
+ * The leader's log start cannot pass such records of a replica in the ISR or the ELR.  Such a
+ * replica may be elected at any time, so it must not forget its producers. */
+bool reconcile_has_uncompared_tail(const struct partition *p, int64_t leader_start)
+{
+	const struct replica *r = &p->replica;
+
+	return leader_start == r->log_end && r->high_watermark < r->log_end &&
+	       epoch_cache_latest(&p->epochs) < r->leader_epoch &&
+	       !(r->isr & replica_mask_of(r, &r->self, 1)) &&
+	       !image_ids_has(&gather_facts(p).metadata->elr, r->self);
+}
+
 /* The leader resigns before it reports, or it could acknowledge a record that the follower lacks.
  * A follower that is still fenced retries its fetch. */
 bool reconcile_favour_follower(struct partition *p, int32_t follower, int64_t broker_epoch,

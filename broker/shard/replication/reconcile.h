@@ -17,6 +17,7 @@ int32_t reconcile_fetch_epoch(const struct partition *); /* last_fetched_epoch o
 void reconcile_report_refusal(struct partition *, int64_t offset, int64_t leader_high_watermark);
 /* Follower: must it fetch its log anew?  The argument is the leader's tombstones_removed_to. */
 bool reconcile_missed_tombstones(const struct partition *, int64_t leaders);
+bool reconcile_has_uncompared_tail(const struct partition *, int64_t leader_start); /* the same */
 /* Process end. */
 void reconcile_free(struct partition *);
 /* Leader, for a follower's fetch that diverges.  True: the follower must not truncate. */

@@ -1,6 +1,7 @@
 /* producers.c - what a leader knows of idempotent producers, however it came to its log, and how
  * long it keeps them waiting.  M1 to M4 are one producer's. */
-#include "tests/sim/scenes/lib/scene.h"
+#include "broker/shard/partition/partition.h"
+#include "tests/sim/scenes/lib/stage.h"
 
 /* W begins where X's log begins, behind M1 and M2. */
 static void a_new_replica_knows_who_wrote_what_is_deleted(struct stage *s)
@@ -203,6 +204,44 @@ static void queued_fetches_confirm_no_leadership(struct stage *s)
 	expect_everywhere(s, "M1 M2 M3");
 }
 
+static const struct partition *find_replica(const struct stage *s, const char *name)
+{
+	return cluster_replica(s->cluster, stage_who(*name), s->topic, 0);
+}
+
+static bool has_empty_log(const struct stage *s, const char *name)
+{
+	const struct partition *p = find_replica(s, name);
+
+	return p && p->replica.log_end > 0 && p->replica.log_start == p->replica.log_end;
+}
+
+/* Y has never heard that M2 is committed, and X has deleted all that Y has. */
+static void an_eligible_replica_keeps_its_producers(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .brokers = 2,
+					 .rf = 2,
+					 .min_isr = 2,
+					 .roll_ms = 1000,
+					 .retention_ms = 4000 });
+	acked_as(s, "M1", 0);
+	acked_as(s, "M2", 1);
+	kill_node(s, Y);
+	wait_isr(s, "X");
+	stop_node(s, X);
+	start_node(s, X);
+	wait_leader(s, X);
+	pass_ms(s, 8000);
+	expect(s, first_offset(s, X) == 2, "retention to delete both records");
+	hold(s, ALTER_PARTITION, X, C);
+	start_node(s, Y);
+	stage_wait(s, has_empty_log, "Y", "Y to follow the log start");
+	expect_elr(s, "Y");
+	expect(s, producers_count(&find_replica(s, "Y")->producers) == 1, "Y to know the producer");
+	let_go(s);
+	wait_whole(s);
+}
+
 const struct scene producer_scenes[] = {
 	{ "a_deposed_leader_gives_no_fatal_error", a_deposed_leader_gives_no_fatal_error },
 	{ "a_new_replica_knows_who_wrote_what_is_deleted",
@@ -219,5 +258,6 @@ const struct scene producer_scenes[] = {
 	  a_leader_of_before_that_follows_has_nothing },
 	{ "the_only_replica_waits_for_nobody", the_only_replica_waits_for_nobody },
 	{ "queued_fetches_confirm_no_leadership", queued_fetches_confirm_no_leadership },
+	{ "an_eligible_replica_keeps_its_producers", an_eligible_replica_keeps_its_producers },
 	{ NULL, NULL },
 };
