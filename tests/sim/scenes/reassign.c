@@ -142,6 +142,37 @@ static void the_leader_dies_during_a_move(struct stage *s)
 	expect_everywhere(s, "M1 M2 M3");
 }
 
+/* Y's fetch commits M2 at X, long after Z has fetched it.  Y leads by then, and has it. */
+static void a_deposed_leader_counts_a_replica_that_was_recreated(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 1 });
+	acked(s, "M1", ALL);
+	pass_ms(s, 20);
+	hold(s, ANSWERS, X, Y);
+	acked(s, "M2", 1);
+	wait_log(s, Z, "M1 M2");
+	pass_ms(s, 20);
+	hold(s, QUESTIONS, Y, X);
+	let_go_of(s, ANSWERS);
+	wait_log(s, Y, "M1 M2");
+	wait_held(s, QUESTIONS);
+	hold(s, METADATA, C, X);
+	pause_node(s, X);
+	let_go_of(s, QUESTIONS);
+	wait_leader(s, Y);
+	reassign(s, "YX");
+	wait_gone(s, Z);
+	cut_off(s, Y, Z);
+	reassign(s, "YXZ");
+	pass_ms(s, 200);
+	expect_log(s, Z, "");
+	resume_node(s, X);
+	wait_watermark(s, X, 2);
+	let_go(s);
+	mend_all(s);
+	expect_everywhere(s, "M1 M2");
+}
+
 const struct scene reassign_scenes[] = {
 	{ "a_replica_moves", a_replica_moves },
 	{ "a_target_dies_on_the_way", a_target_dies_on_the_way },
@@ -151,5 +182,7 @@ const struct scene reassign_scenes[] = {
 	{ "who_was_away_lets_go", who_was_away_lets_go },
 	{ "a_leader_slows_only_who_catches_up", a_leader_slows_only_who_catches_up },
 	{ "a_follower_is_slow_only_to_catch_up", a_follower_is_slow_only_to_catch_up },
+	{ "a_deposed_leader_counts_a_replica_that_was_recreated",
+	  a_deposed_leader_counts_a_replica_that_was_recreated },
 	{ NULL, NULL },
 };
