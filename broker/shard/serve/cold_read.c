@@ -12,6 +12,7 @@
 #include "broker/shard/partition/log_change.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/serve/read.h"
+#include "broker/shard/tasks/move.h"
 #include "common/env/files_posix.h"
 
 #define QUEUE_BYTES_MAX (32 << 20) /* of one shard and disk, running loads included */
@@ -207,7 +208,7 @@ static void start_loads(struct shard *s, struct load_queue *queue)
 
 		if (queue->n_running >= n_max)
 			return;
-		if (!cold_read_is_served(p) || plog_is_lent(p->log)) {
+		if (!cold_read_is_served(p) || plog_is_lent(p->log) || move_holds_loads(p)) {
 			free_load(load); /* the end of the change resumes its readers */
 			continue;
 		}
@@ -297,6 +298,14 @@ static enum err complete_lookup(void *partition, struct log_lookup *q, enum err 
 	if (e == ERR_PENDING)
 		queue_load(p, q);
 	return e;
+}
+
+bool cold_read_is_loading(struct partition *p)
+{
+	LIST_FOR (load, &p->cold_loads, struct cold_load, in_partition)
+		if (load->state == LOAD_RUNNING)
+			return true;
+	return false;
 }
 
 void cold_read_note_changing(struct partition *p)

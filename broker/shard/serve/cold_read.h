@@ -23,6 +23,7 @@ struct disk_waiter { /* zeroed at first */
 void cold_read_wait(struct partition *, struct disk_waiter *, void (*resume)(struct disk_waiter *));
 void cold_read_cancel(struct disk_waiter *); /* it need not be waiting */
 bool cold_read_is_served(const struct partition *); /* false: nothing would resume a waiter */
+bool cold_read_is_loading(struct partition *);       /* a job reads its log */
 /* The retriable error that a request gets instead of a wait; KERR_NONE: it may wait. */
 enum kerr cold_read_check_wait(const struct partition *);
 

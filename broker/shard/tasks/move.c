@@ -17,6 +17,7 @@
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/serve/cold_read.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
 
@@ -120,6 +121,8 @@ void move_end(struct partition *p)
 	m->p = NULL;
 	if (m->is_next && p->state == PARTITION_OPEN && !p->is_dropped)
 		flushing_due(p); /* flushes had waited for the swap */
+	if (m->holds_loads && cold_read_is_served(p))
+		cold_read_wake(p);
 	if (!m->is_busy)
 		discard_copy(m);
 }
@@ -520,7 +523,7 @@ static void end_swap(struct log_change *c, enum err e)
 	bool is_paced = m->is_paced;
 	int next = m->next_dir;
 
-	m->is_next = false;
+	m->is_next = m->holds_loads = false;
 	if (p->is_swapping)
 		move_swap_finish(m);
 	m->has_swap = false;
@@ -544,10 +547,11 @@ static void submit_swap(struct move *m)
 		fail(m, "the log cannot be copied", e);
 		return;
 	}
-	m->is_next = true;
+	m->is_next = m->holds_loads = true;
 	if (m->p->n_jobs > 0) {
 		/* Other jobs may go on for long, and acknowledgements wait for flushes. */
 		m->is_next = ++m->n_waits % WAITS_PER_FLUSH != 0;
+		m->holds_loads = m->is_next || cold_read_is_loading(m->p);
 		retry_after(m, AGAIN_MS);
 		return;
 	}
@@ -587,14 +591,21 @@ bool move_is_next(const struct partition *p)
 	return p->move && p->move->is_next;
 }
 
+bool move_holds_loads(const struct partition *p)
+{
+	return p->move && p->move->holds_loads;
+}
+
 static void on_timer(void *arg)
 {
 	struct move *m = arg;
 	struct partition *p = m->p;
-	bool was_next = m->is_next;
+	bool was_next = m->is_next, held_loads = m->holds_loads;
 
-	m->is_next = false;
+	m->is_next = m->holds_loads = false;
 	pump(m);
+	if (held_loads && !move_holds_loads(p))
+		cold_read_wake(p);
 	if (was_next && p->state == PARTITION_OPEN)
 		flushing_due(p); /* flushes had waited for the swap */
 }

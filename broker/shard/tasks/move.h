@@ -30,6 +30,8 @@ void move_truncated(struct partition *, int64_t offset);
 
 /* It takes its place within milliseconds, if no job is at work on the present log until then. */
 bool move_is_next(const struct partition *);
+/* No cold read may begin, or steady readers would keep the swap waiting.  The move wakes them. */
+bool move_holds_loads(const struct partition *);
 
 struct move_state {
 	int dir; /* -1: none under way */

@@ -38,6 +38,7 @@ struct move {
 	bool has_chunk;    /* it is read, or `err` says why not */
 	bool is_caught_up; /* the last chunk reached the log end of its time */
 	bool is_next;      /* the swap waits for the partition's jobs, or is in progress */
+	bool holds_loads;  /* see move_holds_loads */
 	bool has_swap;     /* `swap` is submitted */
 	bool is_ending;    /* after the swap */
 	bool is_published; /* the copy has the partition's name: there is no way back */

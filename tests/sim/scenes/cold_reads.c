@@ -1,6 +1,10 @@
 /* cold_reads.c - what happens to a fetch, with max.wait 0, while its records are being loaded. */
+#include "broker/log/lookup.h"
+#include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
+#include "broker/shard/serve/cold_read.h"
 #include "kafka/fetch.h"
+#include "tests/sim/scenes/lib/scene_move.h"
 #include "tests/sim/scenes/lib/scene_silent.h"
 #include "tests/sim/scenes/lib/stage.h"
 
@@ -131,6 +135,56 @@ static void a_leader_loses_power_during_a_cold_read(struct stage *s)
 	restart_and_read(s);
 }
 
+/* It begins its next load as soon as the last one ends. */
+static struct {
+	struct partition *p;
+	struct disk_waiter waiter;
+	int64_t n_reads;
+	bool is_ending;
+} steady;
+
+static enum err miss_on_shard(struct plog *log, struct log_lookup *q)
+{
+	(void)q;
+	return log == steady.p->log ? ERR_PENDING : ERR_OK;
+}
+
+static void read_again(struct disk_waiter *w)
+{
+	struct log_lookup q = { .run = miss_on_shard, .key = { steady.n_reads++ } };
+
+	if (!steady.is_ending && plog_look_up(steady.p->log, &q) == ERR_PENDING)
+		cold_read_wait(steady.p, w, read_again);
+}
+
+static void begin_steady_reads(void *waiter, void *unused)
+{
+	(void)unused;
+	read_again(waiter);
+}
+
+static void steady_cold_reads_let_a_move_finish(struct stage *s)
+{
+	int64_t n_reads;
+	int to;
+
+	open_stage(s, &(struct staging){ .log_dirs = 2 });
+	acked(s, "M1", ALL);
+	slow_jobs(s, 200);
+	memset(&steady, 0, sizeof(steady));
+	steady.p = (struct partition *)cluster_replica(s->cluster, X, s->topic, 0);
+	actor_do(CONTAINER_OF(steady.p->shard->env, struct actor, env), begin_steady_reads,
+		 &steady.waiter, NULL);
+	to = 1 - dir_of(s, X);
+	begin_dir_move(s, X, to);
+	wait_moved(s, X, to);
+	n_reads = steady.n_reads;
+	pass_ms(s, 1000);
+	expect(s, steady.n_reads > n_reads + 1, "the reads to go on");
+	steady.is_ending = true;
+	pass_ms(s, 1000);
+}
+
 const struct scene cold_read_scenes[] = {
 	{ "a_fetch_of_only_cold_records_waits_for_them",
 	  a_fetch_of_only_cold_records_waits_for_them },
@@ -138,5 +192,6 @@ const struct scene cold_read_scenes[] = {
 	{ "a_topic_is_deleted_during_a_cold_read", a_topic_is_deleted_during_a_cold_read },
 	{ "a_leader_stops_during_a_cold_read", a_leader_stops_during_a_cold_read },
 	{ "a_leader_loses_power_during_a_cold_read", a_leader_loses_power_during_a_cold_read },
+	{ "steady_cold_reads_let_a_move_finish", steady_cold_reads_let_a_move_finish },
 	{ NULL, NULL },
 };
