@@ -39,8 +39,8 @@ struct copy_view fetch_make_view(struct mirror_partition *mp)
 		.epochs = &p->epochs,
 		.delete_retention_ms = p->conf.is_compacted ? p->conf.delete_retention_ms : -1,
 		.gap_end = m->gap_end,
-		.is_new = end == 0 ||
-			  (start == end && m->has_truncation && m->truncate_offset == end),
+		.is_new = end == 0 || (start == end && m->has_truncation &&
+				       m->truncate_offset == end && m->gap_end <= end),
 		.follows_deletions = mp->fetcher->follows_deletions,
 		.now_ms = env_mono_ms(p->shard->env),
 		.wall_ms = env_wall_ms(p->shard->env),

@@ -103,6 +103,8 @@ static bool take_order(const struct target *x, const Weir__MirrorPartitionOrder 
 		to->gap_end = o->gap_end;
 	if (!orders_truncation(o))
 		return has_gap;
+	if (!has_gap && o->gap_end > o->truncate_offset)
+		return false; /* a repeated request: the copy may have continued behind the gap */
 	to->has_truncation = true;
 	to->truncate_offset = o->truncate_offset;
 	to->order_epoch = image_partition(x->topic, o->partition)->leader_epoch + 1;

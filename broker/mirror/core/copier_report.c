@@ -51,7 +51,11 @@ struct copier_report copier_describe(const struct copier *c, const struct copy_v
 	measure_lag(c, v, &r);
 	switch (c->verdict) {
 	case MIRROR_PARTITION_DIVERGED: r.truncate_offset = c->diverged_at; break;
-	case MIRROR_PARTITION_GAP: r.gap_end = c->source_start; break;
+	case MIRROR_PARTITION_GAP:
+		/* A replica that is away may have records in the gap, and no epoch shows that. */
+		r.truncate_offset = v->end;
+		r.gap_end = c->source_start;
+		break;
 	case MIRROR_PARTITION_STALE:
 		r.truncate_offset = 0;
 		r.gap_end = c->source_end;

@@ -134,8 +134,11 @@ static void add_repair(struct out *o, Weir__MirrorTopicOrder *order, const struc
 	p = mirror_orders_add_partition(o->cli, order, r->partition);
 	p->has_gap_end = repair.kind == REPAIR_SKIP;
 	p->gap_end = r->gap_end;
-	p->has_truncate_offset = repair.kind == REPAIR_TRUNCATE;
-	p->truncate_offset = r->truncate_offset;
+	/* Before offsets are skipped, every replica must end where the leader does. */
+	p->truncate_offset = p->has_gap_end && r->state == MIRROR_PARTITION_STALE
+				     ? r->log_end
+				     : r->truncate_offset;
+	p->has_truncate_offset = p->truncate_offset >= 0;
 }
 
 /* Prints the stopped partitions, and returns the number of those that no order can help. */

@@ -158,6 +158,12 @@ static void cut_link(struct site *s, struct sim_node *n, int64_t for_us)
 	site_cut_link(s->sites, for_us);
 }
 
+void site_cut_from_peers(struct site *s, struct sim_node *n, int64_t for_us)
+{
+	nemesis_tell(n->machine, "is cut off from the other brokers");
+	cut_from_brokers(n, s, for_us);
+}
+
 void site_cut_from_link(struct site *s, struct sim_node *n, int64_t for_us)
 {
 	nemesis_tell(n->machine, "is cut off from the other site");

@@ -11,6 +11,7 @@ void site_pause(struct sim_node *, int64_t for_us);
 /* From the other nodes of its site: clients and the other site still reach it. */
 void site_isolate(struct site *, struct sim_node *, int64_t for_us);
 void site_cut_from_controllers(struct site *, struct sim_node *, int64_t for_us);
+void site_cut_from_peers(struct site *, struct sim_node *, int64_t for_us);
 void site_cut_from_link(struct site *, struct sim_node *, int64_t for_us);
 /* The leader of this partition of the unclean topic writes alone, and is then killed. */
 void site_lose_records(struct site_log *);

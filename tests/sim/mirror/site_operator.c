@@ -285,7 +285,7 @@ void operator_resume(struct site_log *l, const copy_status *s)
 	init_orders(&o, l->site, ORDER(RESUME));
 	o.all.topics = &o.topics[l->kind];
 	o.all.n_topics = 1;
-	add_order(&o, l, s->truncate_offset, s->truncate_offset < 0 ? s->gap_end : -1);
+	add_order(&o, l, s->truncate_offset, s->state == MIRROR_PARTITION_GAP ? s->gap_end : -1);
 	l->site->sites->n_repairs += send_orders(l->site, &o).code == KERR_NONE;
 	world_run(l->site->sites->world, 20 * MS);
 }

@@ -148,6 +148,41 @@ static void the_source_trims_records_that_were_not_copied(struct stage *s)
 	sites_close(all);
 }
 
+/* The old leader alone has copied the records that its successor then skips. */
+static void a_replica_returns_with_records_of_an_accepted_gap(struct stage *s)
+{
+	struct sites *all = open_mirror(s, (struct site_options){ 0 });
+	struct site_log *copy = log_of(all->copy, PLAIN), *source = site_log_other(copy);
+	struct sim_node *old = leader_of(copy);
+	copy_status status;
+	int64_t end;
+
+	operator_order(all->copy, ORDER(PAUSE));
+	WAIT_UNTIL(all, end_of(source) > end_of(copy) + 20);
+	for (int i = 0; i < SITE_BROKERS; i++)
+		if (all->copy->cluster->broker[i] != old)
+			site_cut_from_link(all->copy, all->copy->cluster->broker[i], 4 * SECOND);
+	site_cut_from_peers(all->copy, old, 4 * SECOND);
+	operator_order(all->copy, ORDER(RESUME));
+	WAIT_UNTIL(all, site_log_leader(copy)->replica.log_end > end_of(copy));
+	end = site_log_leader(copy)->replica.log_end;
+	site_kill(old, 12 * SECOND);
+	WAIT_UNTIL(all, end_of(source) > end + 1);
+	operator_trim(source, end_of(source));
+	status = wait_for_state(copy, MIRROR_PARTITION_GAP);
+	expect(s, status.log_end < end && end < status.gap_end, "a log that ends in the gap");
+	operator_resume(copy, &status);
+	WAIT_UNTIL(all, end_of(copy) > status.gap_end);
+	end = site_log_decided(copy)->mirroring.order_epoch;
+	operator_resume(copy, &status);
+	expect(s, site_log_decided(copy)->mirroring.order_epoch == end, "no second truncation");
+	WAIT_UNTIL(all, site_log_decided(copy)->isr.n == SITE_BROKERS);
+	site_pause(leader_of(copy), 3 * SECOND);
+	WAIT_UNTIL(all, site_log_leader(copy) && leader_of(copy) == old);
+	operator_verify(all);
+	sites_close(all);
+}
+
 static void a_copy_begins_inside_a_batch(struct stage *s)
 {
 	struct sites *all = sites_open(s->cluster, &(struct site_options){ 0 });
@@ -363,6 +398,7 @@ const struct scene mirror_scenes[] = {
 	SCENE(a_source_diverges_while_the_mirror_is_paused),
 	SCENE(a_lagging_source_leader_is_no_divergence),
 	SCENE(the_source_trims_records_that_were_not_copied),
+	SCENE(a_replica_returns_with_records_of_an_accepted_gap),
 	SCENE(a_copy_begins_inside_a_batch),
 	SCENE(an_idle_copy_follows_the_sources_log_start),
 	SCENE(a_copy_that_missed_tombstones_stops),

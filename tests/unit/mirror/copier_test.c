@@ -648,7 +648,10 @@ TEST(garbled_responses_keep_positions_and_orders_within_the_copy)
 		(void)copier_take_response(&w.copier, view(), &r);
 		report = copier_describe(&w.copier, view(), false);
 		EXPECT(at.offset >= 0 && at.offset <= w.copy.end);
-		EXPECT(report.truncate_offset >= -1 && report.truncate_offset < w.copy.end);
+		if (report.state == MIRROR_PARTITION_GAP)
+			EXPECT_EQ(report.truncate_offset, w.copy.end);
+		else
+			EXPECT(report.truncate_offset >= -1 && report.truncate_offset < w.copy.end);
 		EXPECT(report.lag_records >= 0 && report.lag_bytes >= 0 && report.lag_ms >= -1);
 	}
 }
