@@ -384,7 +384,7 @@ static void check_advance(const struct spot *s)
 		    !spot_at(&other, s->c, b, s->topic, s->number) || !spot_is_registered(&other) ||
 		    peer->alive_epoch != image_broker(s->c->decided, b + 1)->epoch)
 			continue;
-		/* A deposed leader may count a fetch of a replica that was removed and created again
+		/* A deposed leader may count a fetch of a replica that was removed and recreated
 		 * since.  Rule 6 checks that its successors have the records. */
 		if (other.p->replica.leader_epoch > r->leader_epoch &&
 		    !(ids_of(&other.p->replica, other.p->replica.isr) & 1u << (b + 1)))

@@ -456,8 +456,8 @@ mutant a_copy_with_gaps_mends broker/log/check/repair.c \
 
 # ---- what rare seeds and clients of others have shown
 by scene/a_diverged_log_ends_at_the_leaders_start
-mutant an_uncompared_tail_stays broker/shard/replication/follow_apply.c \
-	's/return r->log_start_offset == self->log_end &&/return false &&/'
+mutant an_uncompared_tail_stays broker/shard/replication/reconcile.c \
+	's/return leader_start == r->log_end &&/return false &&/'
 by scene/a_slow_scrub_is_overtaken_by_compaction
 mutant compacted_is_rotten broker/shard/tasks/scrub_run.c 's/ \|\| is_outdated\(r\)//'
 by e2e/compaction.py:stop_no_reader

@@ -173,8 +173,7 @@ static void steady_cold_reads_let_a_move_finish(struct stage *s)
 	slow_jobs(s, 200);
 	memset(&steady, 0, sizeof(steady));
 	steady.p = (struct partition *)cluster_replica(s->cluster, X, s->topic, 0);
-	actor_do(CONTAINER_OF(steady.p->shard->env, struct actor, env), begin_steady_reads,
-		 &steady.waiter, NULL);
+	actor_do(actor_of(steady.p->shard->env), begin_steady_reads, &steady.waiter, NULL);
 	to = 1 - dir_of(s, X);
 	begin_dir_move(s, X, to);
 	wait_moved(s, X, to);

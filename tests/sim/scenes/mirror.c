@@ -171,13 +171,12 @@ static void a_replica_returns_with_records_of_an_accepted_gap(struct stage *s)
 	operator_trim(source, end_of(source));
 	status = wait_for_state(copy, MIRROR_PARTITION_GAP);
 	expect(s, status.log_end < end && end < status.gap_end, "a log that ends in the gap");
-	operator_resume(copy, &status);
+	WAIT_UNTIL(all, (operator_resume(copy, &status), all->n_repairs > 0));
 	WAIT_UNTIL(all, end_of(copy) > status.gap_end);
 	end = site_log_decided(copy)->mirroring.order_epoch;
-	operator_resume(copy, &status);
+	WAIT_UNTIL(all, (operator_resume(copy, &status), all->n_repairs > 1));
 	expect(s, site_log_decided(copy)->mirroring.order_epoch == end, "no second truncation");
 	WAIT_UNTIL(all, site_log_decided(copy)->isr.n == SITE_BROKERS);
-	site_pause(leader_of(copy), 3 * SECOND);
 	WAIT_UNTIL(all, site_log_leader(copy) && leader_of(copy) == old);
 	operator_verify(all);
 	sites_close(all);

@@ -160,17 +160,17 @@ static void a_deposed_leader_counts_a_replica_that_was_recreated(struct stage *s
 	pause_node(s, X);
 	let_go_of(s, QUESTIONS);
 	wait_leader(s, Y);
-	reassign(s, "YX");
+	reassign(s, "Y");
 	wait_gone(s, Z);
 	cut_off(s, Y, Z);
-	reassign(s, "YXZ");
+	reassign(s, "YZ");
 	pass_ms(s, 200);
 	expect_log(s, Z, "");
 	resume_node(s, X);
 	wait_watermark(s, X, 2);
 	let_go(s);
 	mend_all(s);
-	expect_everywhere(s, "M1 M2");
+	wait_log(s, Z, "M1 M2");
 }
 
 const struct scene reassign_scenes[] = {
