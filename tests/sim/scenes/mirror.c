@@ -177,8 +177,15 @@ static void a_replica_returns_with_records_of_an_accepted_gap(struct stage *s)
 	WAIT_UNTIL(all, (operator_resume(copy, &status), all->n_repairs > 1));
 	expect(s, site_log_decided(copy)->mirroring.order_epoch == end, "no second truncation");
 	WAIT_UNTIL(all, site_log_decided(copy)->isr.n == SITE_BROKERS);
-	WAIT_UNTIL(all, site_log_leader(copy) && leader_of(copy) == old);
 	operator_verify(all);
+	for (int i = 0; i < SITE_BROKERS; i++) {
+		const struct cluster *c = all->copy->cluster;
+
+		expect(s,
+		       plog_bytes(cluster_replica(c, i, &c->topic[PLAIN], 0)->log) ==
+			       plog_bytes(site_log_leader(copy)->log),
+		       "equal replicas");
+	}
 	sites_close(all);
 }
 
