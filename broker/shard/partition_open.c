@@ -425,7 +425,8 @@ static void open_end(struct open_job *j)
 	p->log = j->log;
 	if (is_in_checkpoints(j) && j->err != ERR_EXISTS)
 		p->durable_start.offset = j->options.start_offset;
-	if (j->found)
+	/* If a stop came first, the log keeps its checkpoints, and may still need its recovery. */
+	if (j->found && (j->err != ERR_EXISTS || p->is_dropped))
 		atomic_store(&j->found->taken, true);
 	if (!j->err)
 		opened(j);

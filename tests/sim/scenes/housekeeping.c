@@ -297,6 +297,33 @@ static void a_kill_before_a_failure_is_recorded(struct stage *s)
 	}
 }
 
+static bool is_opening(const struct stage *s, const char *unused)
+{
+	(void)unused;
+	for (int i = 0; i < get_broker(s)->n_shards; i++)
+		if (get_broker(s)->shards[i]->n_open_jobs > 0)
+			return true;
+	return false;
+}
+
+/* The opening waits until the metadata position is saved. */
+static void a_stop_before_a_log_opens_keeps_its_checkpoints(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1, .min_isr = 1 });
+	acked(s, "M1", ALL);
+	acked(s, "M2", ALL);
+	delete_below(s, 1);
+	stop_node(s, X);
+	stage_machine(s, X)->job_us_more = SECOND;
+	start_node(s, X);
+	stage_wait(s, is_opening, "", "the opening to begin");
+	stop_node(s, X);
+	stage_machine(s, X)->job_us_more = 0;
+	start_node(s, X);
+	wait_leader(s, X);
+	expect_log(s, X, "M2");
+}
+
 const struct scene housekeeping_scenes[] = {
 	{ "a_hung_directory_holds_up_no_trim_or_removal",
 	  a_hung_directory_holds_up_no_trim_or_removal },
@@ -309,5 +336,7 @@ const struct scene housekeeping_scenes[] = {
 	  a_kill_before_the_registration_is_recorded },
 	{ "a_kill_before_the_position_is_saved", a_kill_before_the_position_is_saved },
 	{ "a_kill_before_a_failure_is_recorded", a_kill_before_a_failure_is_recorded },
+	{ "a_stop_before_a_log_opens_keeps_its_checkpoints",
+	  a_stop_before_a_log_opens_keeps_its_checkpoints },
 	{ NULL, NULL },
 };
