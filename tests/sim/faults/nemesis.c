@@ -496,17 +496,6 @@ static bool evict_it(struct strike *k)
 	return true;
 }
 
-/* Unlike an observer's reads, this write leaves its pages cached. */
-static enum err write_buffer(struct world *w, struct plog *log)
-{
-	enum err e;
-
-	w->is_watched = false;
-	e = plog_write_buffer(log);
-	w->is_watched = true;
-	return e;
-}
-
 /* Where a start looks after a kill: nothing reads again what lies below the recovery point until
  * somebody asks for it. */
 static struct partition *any_unsynced(const struct strike *k, struct plog_read *where)
@@ -521,7 +510,7 @@ static struct partition *any_unsynced(const struct strike *k, struct plog_read *
 			struct plog_read part;
 
 			if (!p || plog_failed(p->log) || n++ > k->fault->n % 3 ||
-			    write_buffer(c->world, p->log) || /* damage needs bytes in the file */
+			    plog_write_buffer(p->log) || /* damage needs bytes in the file */
 			    observe_span(p->log, plog_recovery_point(p->log), plog_end(p->log),
 					 INT32_MAX, true, &part) ||
 			    part.n == 0)

@@ -448,6 +448,16 @@ static void block_if_frozen(const struct handle *h)
 		m->world->running->is_blocked = true;
 }
 
+/* An observer may make a log write its buffer.  Unlike its reads, that leaves pages cached. */
+static void cache_write(struct disk *d, struct inode *i, int64_t at, int64_t n)
+{
+	bool was_watched = d->world->is_watched;
+
+	d->world->is_watched = false;
+	disk_cache_write_range(d, i, at, n);
+	d->world->is_watched = was_watched;
+}
+
 static enum err disk_writev(struct file *f, const struct file_iov *iov, int n, int64_t at)
 {
 	struct disk *d = handle_of(f)->disk;
@@ -468,7 +478,7 @@ static enum err disk_writev(struct file *f, const struct file_iov *iov, int n, i
 		if (is_full &&
 		    d->fill != FILL_NONE) /* of an overwrite nothing, of an append not all */
 			bytes = at < i->n ? 0 : bytes / 2;
-		disk_cache_write_range(d, i, at, bytes);
+		cache_write(d, i, at, bytes);
 		if (at + bytes > i->n && bytes > 0)
 			resize(d, i, at + bytes);
 		if (bytes > 0)
