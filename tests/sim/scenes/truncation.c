@@ -373,7 +373,7 @@ static void a_record_that_was_cut_off_is_not_there(struct stage *s)
 	send_on_as(s, "S1", 0);
 	wait_log(s, X, "M1 S1");
 	wait_leader(s, Y);
-	starve(s, X, 3);
+	starve(s, X, 4);
 	mend_all(s);
 	wait_log(s, X, "M1");
 	wait_whole(s);
