@@ -56,6 +56,7 @@ static struct rule rule_of(const struct req *q)
 	case API_WEIR_COMPACTION:
 	case API_WEIR_MIRROR_STATUS:
 	case API_WEIR_MIRROR_OFFSETS:
+	case API_WEIR_SLOW_REQUESTS:
 	case API_WEIR_CLIENTS:
 	case API_WEIR_CLIENT_METRICS:
 	case API_WEIR_STORAGE: return rule_of_data(q);
@@ -192,6 +193,7 @@ static struct rule rule_of_data(const struct req *q)
 			break;
 		RULE(.whole = { CLUSTER(DESCRIBE) });
 	case API_WEIR_CLIENT_METRICS:
+	case API_WEIR_SLOW_REQUESTS:
 	case API_WEIR_CLIENTS: RULE(.whole = { CLUSTER(DESCRIBE) });
 	case API_WEIR_STORAGE:
 		if (((const struct weir_storage_request *)q->in)->only_topics)

@@ -41,6 +41,7 @@ enum api_ret fanout_go(struct fanout *f, void (*answer)(struct query_op *, struc
 
 	f->done = done;
 	f->n_out = 1;
+	f->q->timing.is_local = true;
 	for (int i = 0; i < b->n_shards; i++) {
 		struct query_call *c = &f->calls[i];
 		if (c->n == 0)
@@ -61,7 +62,13 @@ static void call_done(struct call *call)
 {
 	struct query_call *c = CONTAINER_OF(call, struct query_call, call);
 	struct fanout *f = c->arg;
+	struct partition_delay delay = { .disk_us = c->waiter.disk_wait_us };
 
+	if (c->n == 1) {
+		delay.topic_id = c->ops->topic_id;
+		delay.partition = c->ops->partition;
+	}
+	request_time_note_partition(&f->q->timing, delay);
 	for (struct query_op *op = c->ops; op; op = op->next)
 		f->done(f->q, op);
 	if (--f->n_out == 0)

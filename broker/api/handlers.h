@@ -79,6 +79,7 @@ enum api_ret handle_share_group_state(struct req *);
 enum api_ret handle_get_telemetry_subscriptions(struct req *);
 enum api_ret handle_push_telemetry(struct req *);
 enum api_ret handle_weir_client_metrics(struct req *);
+enum api_ret handle_weir_slow_requests(struct req *);
 
 /* txn/ */
 enum api_ret handle_describe_producers(struct req *);

@@ -279,6 +279,7 @@ static enum api_ret refuse(struct req *q, const char *why)
 		client_turn(q->client, CLIENT_ENDING);
 	r->q = q;
 	q->hurry = hurry_refusal;
+	q->timing.idle_max_us = INT64_MAX;
 	timer_init(&r->timer, answer_late, r);
 	timer_after_ms(q->shard->env, &r->timer, l->conf->by[l->in.mechanism].refusal_ms);
 	return API_WAIT;

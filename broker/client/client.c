@@ -18,6 +18,7 @@
 #include "broker/client/quota/charge.h"
 #include "broker/client/client_label.h"
 #include "broker/client/client_limits.h"
+#include "broker/client/request_meter.h"
 #include "broker/authn/authn.h"
 #include "broker/client/authz.h"
 #include "common/base/log.h"
@@ -184,6 +185,8 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 		c->heard_ms = was_heard_ms;
 	if (lacks_image(q) && !c->home->image_wait.set)
 		timer_after_ms(q->shard->env, &c->home->image_wait, IMAGE_WAIT_MS);
+	if (list_empty(&c->waiting) && !c->is_clogged && may_start(c, q))
+		q->timing.started_us = now_us;
 	list_push_back(&c->waiting, &q->node);
 	pump(c);
 }
@@ -219,6 +222,7 @@ static void on_down(void *arg, struct conn *conn, enum err why)
 
 	(void)conn;
 	(void)why;
+	request_meter_end_send(c, true);
 	client_free(c);
 }
 
@@ -227,6 +231,7 @@ static void client_free(struct client *c)
 {
 	struct req *q;
 
+	request_meter_end_send(c, false);
 	if (c->farewell)
 		c->farewell(c, c->farewell_arg);
 	client_limits_leave(c->home->shard->broker->limits, c);
@@ -243,6 +248,7 @@ static void client_free(struct client *c)
 			q->client = NULL;
 			hurry(q);
 		} else {
+			request_meter_note_abandoned(q);
 			req_free(q);
 		}
 	}
@@ -275,6 +281,7 @@ static struct req *req_take(struct clients *a)
 	q->shard = a->shard;
 	q->frame = NULL;
 	q->head = (struct request_header){ .api_key = -1 };
+	q->timing = (struct request_timing){ 0 };
 	q->state = REQ_QUEUED;
 	q->answer = ANSWER_WITH_REPLY;
 	q->is_lapped = q->has_partitions = false;
@@ -293,6 +300,7 @@ static struct req *req_new(struct client *c, struct buf *frame)
 
 	q->client = c;
 	q->caller = caller_get(c->caller);
+	q->port = c->port;
 	q->frame = frame;
 	c->home->bytes += frame->len;
 	c->bytes += frame->len;
@@ -336,13 +344,25 @@ static void req_free(struct req *q)
 	mem_free(q);
 }
 
+/* Reads the clock only if the response cannot leave at once. */
+static void mark_done(struct req *q)
+{
+	const struct client *c = q->client;
+
+	q->state = REQ_DONE;
+	if (c && (c->is_clogged || first_of(&c->started) != q))
+		q->timing.done_us = env_mono_us(q->shard->env);
+}
+
 /* A request without a client has nobody to answer. */
 void req_done(struct req *q)
 {
 	struct client *c = q->client;
 
 	ASSERT(q->state == REQ_RUNNING);
-	q->state = REQ_DONE;
+	mark_done(q);
+	if (!c && q->frame)
+		request_meter_note_abandoned(q);
 	if (!c)
 		req_free(q);
 	else
@@ -480,10 +500,12 @@ static void start(struct req *q)
 {
 	struct client *c = q->client;
 
+	if (!q->timing.started_us)
+		q->timing.started_us = env_mono_us(q->shard->env);
 	q->state = REQ_RUNNING;
 	req_new_image(q);
 	if ((authz_applies(q) && !c->home->table->admit(q)) || q->api->handle(q) == API_DONE)
-		q->state = REQ_DONE;
+		mark_done(q);
 	else
 		charge_wait(q);
 	if (c->state != CLIENT_NEW)
@@ -524,6 +546,7 @@ static void reply(struct client *c, struct req *q)
 		client_send(q, &w);
 		writer_fini(&w);
 	}
+	request_meter_note_response(q, now_us, pause_ms);
 	req_free(q);
 }
 
@@ -615,6 +638,7 @@ static void on_drained(void *arg, struct conn *conn)
 	struct client *c = arg;
 
 	(void)conn;
+	request_meter_end_send(c, false);
 	if (!c->is_clogged)
 		return;
 	c->is_clogged = false;
@@ -635,6 +659,8 @@ struct clients *clients_new(struct shard *s, const struct api_table *table)
 
 	a->shard = s;
 	a->table = table;
+	a->slow_log = mem_alloc(sizeof(*a->slow_log));
+	a->started_ms = env_mono_ms(s->env);
 	list_init(&a->all);
 	list_init(&a->paused);
 	list_init(&a->paused_heavy);
@@ -725,5 +751,6 @@ void clients_free(struct clients *a)
 		arena_fini(&q->arena);
 		mem_free(q);
 	}
+	mem_free(a->slow_log);
 	mem_free(a);
 }

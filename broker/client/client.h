@@ -11,6 +11,7 @@
  * follower or a producer of one partition costs no mail between threads. */
 #pragma once
 #include "broker/client/req.h"
+#include "broker/core/request/slow_log.h"
 
 /* Those of one shard. */
 struct clients {
@@ -34,9 +35,17 @@ struct clients {
 	int64_t drain_from_ms;
 	void (*drained)(void *arg);
 	void *drained_arg;
+	struct slow_log *slow_log;
+	int64_t started_ms; /* monotonic */
 	bool is_stopping;
 	struct timer image_wait; /* runs while requests wait for the first image */
 	bool is_image_overdue;   /* it has run out: such requests close their connection */
+};
+struct measured_request { /* request_meter.h */
+	struct slow_request record;
+	enum request_class class;
+	struct caller *caller; /* a reference; NULL: there is no request */
+	int64_t arrived_us, responded_us;
 };
 /* From one to the next in this order, but a client that has moved is at home again. */
 enum client_state {
@@ -81,6 +90,7 @@ struct client {
 		uint32_t epochs;
 		bool is_librdkafka, is_watched;
 	} stall;
+	struct measured_request unsent; /* its last response, until the kernel has all of it */
 	/* Called once, when the connection is gone, whoever ended it; frees its argument. */
 	void (*farewell)(struct client *, void *arg);
 	void *farewell_arg;

@@ -4,6 +4,7 @@
  *   MOVE_AFTER in a row -> MOVING: pump starts nothing until all is answered
  *   client_move -> peers->move -> moved, on the other shard's thread */
 #include "broker/client/quota/charge.h"
+#include "broker/client/request_meter.h"
 #include "broker/authn/authn.h"
 
 /* Enough to know a habit; a client of many partitions never has such a row. */
@@ -32,6 +33,7 @@ void client_move(struct client *c)
 {
 	struct shard *to = c->move_to;
 
+	request_meter_end_send(c, false);
 	charge_leave(c);
 	c->home->table->leave(c);
 	list_remove(&c->node);

@@ -48,6 +48,8 @@ struct req {
 	struct request_header head;
 	struct caller *caller; /* for authorization, quotas and logs */
 	int64_t at_us;         /* it arrived */
+	struct request_timing timing;
+	int32_t port; /* of the client, which may be gone */
 	enum req_state state;
 	enum req_answer answer;
 	_Atomic bool is_throttled; /* a batch has waited for write-back; set by any shard */

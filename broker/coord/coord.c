@@ -256,12 +256,40 @@ struct coord *coord_find(const struct coord_request *a)
 	return p ? p->coord : NULL;
 }
 
+static int64_t coord_sum_disk_waits(const struct coord *c, int64_t now_us)
+{
+	return c->disk_wait_us + (c->queued.p ? now_us - c->queued_us : 0);
+}
+
+/* Once per request.  The wait for a commit is charged to the replica that was last. */
+static void measure_delay(struct coord_request *a)
+{
+	const struct coord *c = a->since_us ? coord_find(a) : NULL;
+	int64_t now_us, us;
+	int32_t laggard;
+
+	if (!c)
+		return;
+	now_us = env_mono_us(c->env);
+	us = now_us - a->since_us;
+	laggard = partition_find_laggard(c->p, now_us / 1000);
+	a->since_us = 0;
+	a->delay.disk_us = laggard == c->p->replica.self
+				   ? us
+				   : coord_sum_disk_waits(c, now_us) - a->disk_before_us;
+	a->delay.remote_us = us - a->delay.disk_us;
+	a->delay.follower = laggard;
+}
+
 static void ask_work(struct call *call)
 {
 	struct coord_request *a = CONTAINER_OF(call, struct coord_request, call);
 	struct coord *c = coord_find(a);
 
 	a->at = c;
+	a->delay = (struct partition_delay){ a->topic_id, a->partition, -1, 0, 0 };
+	a->since_us = env_mono_us(call->to->env);
+	a->disk_before_us = c ? coord_sum_disk_waits(c, a->since_us) : 0;
 	if (!c || c->state == COORD_FAILED) {
 		coord_respond(a, KERR_NOT_COORDINATOR);
 	} else if (c->state == COORD_READY && !(c->kind->waits_for_commit && c->load_end >= 0)) {
@@ -295,6 +323,7 @@ void coord_wait_briefly(struct coord *c, struct coord_request *a, int64_t ms)
 
 void coord_respond(struct coord_request *a, enum kerr e)
 {
+	measure_delay(a);
 	a->error = e;
 	call_return(&a->call);
 }
@@ -317,6 +346,7 @@ static void send_parked(void *arg)
 
 void coord_park(struct coord_request *a, struct list *l, int64_t at_us)
 {
+	measure_delay(a);
 	a->is_parked = true;
 	list_push_back(l, &a->node);
 	timer_init(&a->patience, send_parked, a);

@@ -6,6 +6,7 @@
  *
  *   coord_ask -> the partition's shard -> work -> coord_respond -> done, on the caller's shard */
 #pragma once
+#include "broker/core/request/request_time.h"
 #include "broker/coord/kinds.h"
 #include "broker/shard/base/call.h"
 #include "common/base/arena.h"
@@ -40,7 +41,9 @@ struct coord_request {
 	enum kerr error;
 	void (*done)(struct coord_request *); /* on the asker's shard */
 	void *arg;
+	struct partition_delay delay;
 	/* while it waits */
+	int64_t since_us, disk_before_us; /* at its arrival: the clock; coord_sum_disk_waits */
 	struct list node;
 	struct timer patience;
 	struct coord *at;

@@ -62,6 +62,7 @@ struct coord {
 	struct nudge flush;
 	struct append_waiter queued; /* the log cannot take a batch yet */
 	bool has_queued_requests;    /* some of `waiting` wait for that */
+	int64_t disk_wait_us, queued_us; /* of the waits that have ended; the start of this one */
 	struct timer overdue, reload, replication;
 };
 

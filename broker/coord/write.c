@@ -213,6 +213,7 @@ static void retry_queued(struct append_waiter *w, struct str unused)
 	bool is_short = c->p->appends.shortage != ERR_OK;
 
 	(void)unused;
+	c->disk_wait_us += w->waited_us;
 	if (!list_empty(&c->gathered))
 		flush(c);
 	release_requests(c, is_short ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_NONE);
@@ -224,6 +225,7 @@ static void fail_queued(struct append_waiter *w, struct partition *p, enum kerr 
 
 	(void)p;
 	(void)e;
+	c->disk_wait_us += w->waited_us;
 	if (!list_empty(&c->gathered)) {
 		c->builder.n = 0;
 		move_writes(&c->gathered, &c->leaving);
@@ -237,6 +239,7 @@ static void wait_for_log(struct coord *c)
 	if (c->queued.p)
 		return;
 	c->queued = (struct append_waiter){ .retry = retry_queued, .fail = fail_queued };
+	c->queued_us = env_mono_us(c->env);
 	append_queue_park(c->p, &c->queued, COMMIT_TIMEOUT_MS);
 }
 

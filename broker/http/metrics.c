@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/http/metrics_requests.h"
 #include "broker/shard/balance/copy_pacing.h"
 #include "broker/shard/base/client_report.h"
 #include "broker/shard/dirs/dirs.h"
@@ -72,6 +73,7 @@ void metrics_write(struct writer *w, const struct metrics_source *s)
 	put_partitions(w, s);
 	put_dirs(w, s->broker->dirs);
 	put_requests(w, s->broker);
+	metrics_write_request_parts(w, s->broker);
 	put_authentications(w, s->broker);
 	put_txns(w, s->broker);
 	put_users(w, s->broker);

@@ -223,6 +223,7 @@ bool routes_is_repeatable(int api_key)
 	case API_OFFSET_FOR_LEADER_EPOCH:
 	case API_SHARE_GROUP_DESCRIBE:
 	case API_WEIR_CLIENT_METRICS:
+	case API_WEIR_SLOW_REQUESTS:
 	case API_WEIR_CLIENTS:
 	case API_WEIR_MIRROR_STATUS:
 	case API_WEIR_STORAGE: return true;

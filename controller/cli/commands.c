@@ -10,6 +10,7 @@
 	X(leaders_commands)                                                                        \
 	X(users_commands)                                                                          \
 	X(clients_commands)                                                                        \
+	X(requests_commands)                                                                       \
 	X(quotas_commands)                                                                         \
 	X(groups_commands)                                                                         \
 	X(txn_commands)                                                                            \

@@ -30,7 +30,7 @@ LOOKS = {
     "txn describe": ["w"], "topics compaction": [], "storage usage": ["--by", "dir"],
     "isr list": [], "isr describe": ["t-0"], "isr history": ["t-0"], "replicas status": [],
     "configs get": ["topics/t"], "configs list": ["topics/t"], "configs describe": ["topics/t"],
-    "clients list": [], "clients metrics": [],
+    "clients list": [], "clients metrics": [], "requests slow": [],
     "quotas list": [], "quotas top": ["--interval", "100ms"],
     "users list": [], "acls list": [], "acls test": ["alice", "read", "topics/t"], "acls explain": ["alice", "topics/t"],
     "quorum describe": [], "quorum status": [], "quorum replication": [],

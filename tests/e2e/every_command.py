@@ -31,8 +31,9 @@ CONF = {"num.network.threads": 1, "group.initial.rebalance.delay.ms": 0,
            for key in ("num.partitions", "replication.factor")}}
 CONTROLLER_CONF = {**NEVER_FENCED, "auto.leader.rebalance.enable": "false", "default.replication.factor": 2}
 # Requests whose result does not depend on which broker leads or coordinates.
-UNROUTED = re.compile("ApiVersions|Sasl|Metadata|FindCoordinator|WeirControl|WeirClient|DescribeCluster|DescribeQuorum|DescribeLogDirs|"
-                      "Config|Acls|Quotas|Scram|Telemetry|Topics|CreatePartitions|ElectLeaders|Reassignments|RaftVoter|Features")
+UNROUTED = re.compile("ApiVersions|Sasl|Metadata|FindCoordinator|WeirControl|WeirClient|WeirSlow|DescribeCluster|DescribeQuorum|"
+                      "DescribeLogDirs|Config|Acls|Quotas|Scram|Telemetry|Topics|CreatePartitions|ElectLeaders|Reassignments|"
+                      "RaftVoter|Features")
 # These wait for the controller's or the brokers' disks, and not for a silent broker.
 WRITES_METADATA = re.compile("topics (create|alter|clone)|kafka-(topics|acls)|users|acls|quotas set|leaders|kafka-leader|replicas|"
                              "brokers (un)?(drain|fence|register)|balancer (pause|resume|cancel)|quorum (transfer|remove|add)")

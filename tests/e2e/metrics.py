@@ -36,7 +36,7 @@ def parse(text):
             m = SAMPLE.fullmatch(line)
             expect(m, f"not a sample: {line!r}")
             name = m.group(1)
-            base = re.sub("_(bucket|sum|count)$", "", name) if kinds[family] == "histogram" else name
+            base = re.sub("_(bucket|sum|count)$", "", name) if kinds[family] in ("histogram", "summary") else name
             expect_eq(base, family, f"family of {name}")
             expect(kinds[family] != "counter" or name.endswith("_total"), f"{name} is a counter without _total")
             key = name, tuple((a, b) for a, b in re.findall(LABEL, m.group(2) or ""))

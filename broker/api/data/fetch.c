@@ -26,6 +26,7 @@ struct fetch_work {
 	int32_t n_out;           /* calls and cancels under way, and one for phase 1 */
 	int32_t n_calls;
 	int32_t n_reloads;
+	int64_t reloading_since_us; /* 0: nothing was evicted */
 	bool is_finishing, is_late, is_granted;
 	bool may_wait_for_disk, is_disk_overdue;
 	int64_t min_bytes, max_bytes;
@@ -59,6 +60,9 @@ enum api_ret handle_fetch(struct req *q)
 
 	out->error_code = (int16_t)fetch_plan_open(&w->plan, q);
 	w->q = q;
+	q->timing.is_local = true;
+	q->timing.is_from_follower = w->plan.replica >= 0;
+	q->timing.idle_max_us = (int64_t)in->max_wait_ms * 1000;
 	metric_add(&q->shard->counts.follower_fetches, w->plan.replica >= 0);
 	if (q->client && w->plan.session)
 		q->client->fetch_session_id = w->plan.session->id;
@@ -268,6 +272,29 @@ static void look(struct req *q)
 	}
 }
 
+/* Names the partition that was cold last, or else one with records. */
+static void note_delays(struct req *q)
+{
+	const struct fetch_work *w = q->work;
+
+	for (int i = 0; i < q->shard->broker->n_shards; i++) {
+		const struct read_call *c = &w->calls[i];
+		const struct read_op *op = c->last_cold ? c->last_cold : c->ops;
+		int64_t us = c->disk_wait_us;
+
+		while (!c->last_cold && op && op->data.n == 0)
+			op = op->next;
+		if (c->cold_since_us)
+			us += env_mono_us(q->shard->env) - c->cold_since_us;
+		if (op)
+			request_time_note_partition(
+				&q->timing,
+				(struct partition_delay){ op->topic_id, op->partition, -1, us, 0 });
+	}
+	if (w->reloading_since_us)
+		q->timing.last.disk_us += env_mono_us(q->shard->env) - w->reloading_since_us;
+}
+
 /* Calls in what is out, the own shard's last: that one may end the request before it returns. */
 static void finish(struct req *q)
 {
@@ -293,6 +320,7 @@ static void finish(struct req *q)
 	}
 	if (w->n_out > 0 || start_disk_wait(q) || start_shortening(q) || start_reloading(q))
 		return;
+	note_delays(q);
 	fill(q);
 	req_done(q);
 }
@@ -438,6 +466,8 @@ static bool start_reloading(struct req *q)
 
 		w->n_out += op && cold_read_reload(q->shard, &op->data, on_reloaded, q, op);
 	}
+	if (w->n_out > 0 && !w->reloading_since_us)
+		w->reloading_since_us = env_mono_us(q->shard->env);
 	return w->n_out > 0;
 }
 

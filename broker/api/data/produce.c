@@ -54,6 +54,7 @@ enum api_ret handle_produce(struct req *q)
 		t->partition_responses = schema_new(&produce_response_partition_schema, &q->arena,
 						    t->n_partition_responses);
 	}
+	q->timing.is_local = str_null(in->transactional_id); /* else its coordinator is asked */
 	w->n_out = 1;
 	w->moved_to = MOVED_NOWHERE;
 	if (in->acks < -1 || in->acks > 1)
@@ -201,7 +202,10 @@ static void answer(struct req *q, struct append_op *op)
 {
 	struct produce_work *w = q->work;
 	struct produce_response_partition *slot = op->slot;
+	struct partition_delay delay = { op->topic_id, op->partition, op->wait.follower,
+					 op->disk_wait_us + op->wait.disk_us, op->wait.remote_us };
 
+	request_time_note_partition(&q->timing, delay);
 	slot->error_code = (int16_t)op->error;
 	slot->base_offset = op->base_offset;
 	slot->log_append_time_ms = op->append_time_ms;
@@ -254,6 +258,7 @@ static enum api_ret finish(struct req *q)
 
 	if (in->acks == 0)
 		q->answer = w->has_error ? ANSWER_BY_CLOSING : ANSWER_NOTHING;
+	q->timing.is_local &= !is_late(q);
 	return is_late(q) && relay_produce(q->shard->api->relays, q, w->moved_to) ? API_WAIT
 										  : API_DONE;
 }

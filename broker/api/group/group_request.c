@@ -77,6 +77,11 @@ static bool walk(struct group_request *g)
 	return true;
 }
 
+static bool waits_for_members(const struct req *q)
+{
+	return q->head.api_key == API_JOIN_GROUP || q->head.api_key == API_SYNC_GROUP;
+}
+
 static bool ask_one(struct group_request *g)
 {
 	const struct image_topic *t = api_topic(g->q, g->home, (struct uuid){ { 0 } });
@@ -100,6 +105,8 @@ static bool ask_one(struct group_request *g)
 	    g->q->head.api_key == API_CONSUMER_GROUP_HEARTBEAT ||
 	    g->q->head.api_key == API_SHARE_GROUP_HEARTBEAT)
 		client_note_owner(g->q, owner);
+	if (a->may_wait || waits_for_members(g->q))
+		g->q->timing.idle_max_us = INT64_MAX;
 	coord_ask(a, g->q->shard, owner);
 	return true;
 }
@@ -108,6 +115,8 @@ static void answered(struct coord_request *a)
 {
 	struct group_request *g = a->arg;
 
+	if (!waits_for_members(g->q))
+		request_time_note_partition(&g->q->timing, a->delay);
 	if (a->error != KERR_NONE)
 		g->refused(g, a->error);
 	g->is_back = true;

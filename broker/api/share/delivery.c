@@ -326,8 +326,23 @@ static void release_unsent(struct delivery *d)
 
 /* ---- the request ----------------------------------------------------------------------------- */
 
+static void note_delays(const struct delivery *d)
+{
+	for (int32_t i = 0; i < d->plan.n_slots; i++) {
+		const struct share_op *op = &d->plan.slots[i].acquire;
+		struct partition_delay delay = { op->topic_id, op->partition, -1, op->disk_wait_us,
+						 0 };
+
+		if (op->cold_since_us)
+			delay.disk_us += env_mono_us(d->q->shard->env) - op->cold_since_us;
+		if (delay.disk_us > 0 || op->n_spans > 0)
+			request_time_note_partition(&d->q->timing, delay);
+	}
+}
+
 static void respond(struct delivery *d)
 {
+	note_delays(d);
 	if (d->acquires)
 		d->plan.use.request.hold.has_backlog = is_response_full(d);
 	if (d->has_session) {
@@ -415,6 +430,7 @@ enum api_ret delivery_run(struct req *q, const struct delivery_request *request,
 		d->may_wait =
 			why.error == KERR_SHARE_SESSION_LIMIT_REACHED && request->max_wait_ms > 0;
 	}
+	q->timing.idle_max_us = d->may_wait ? (int64_t)request->max_wait_ms * 1000 : 0;
 	q->hurry = on_hurry;
 	q->release = on_release;
 	d->n_out = 1;

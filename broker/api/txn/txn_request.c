@@ -39,6 +39,7 @@ static void answered(struct coord_request *a)
 	struct txn_request *t = a->arg;
 	int64_t id;
 
+	request_time_note_partition(&t->q->timing, a->delay);
 	if (a->error != KERR_NONE) {
 		t->question.error = a->error;
 	} else if (t->question.needs_id) {

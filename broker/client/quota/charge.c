@@ -217,7 +217,8 @@ static int64_t lap(struct req *q, int64_t now_us)
 
 void charge_wait(struct req *q)
 {
-	q->busy_us = lap(q, env_mono_us(q->shard->env));
+	q->timing.handled_us = env_mono_us(q->shard->env);
+	q->busy_us = lap(q, q->timing.handled_us);
 	q->is_lapped = true;
 }
 

@@ -30,6 +30,8 @@ static void on_timer(void *arg)
 		return;
 	}
 	c->throttled_until_ms = 0;
+	LIST_FOR (q, &c->waiting, struct req, node)
+		q->timing.throttled_us = now_ms * 1000 - q->at_us;
 	c->heard_ms = now_ms; /* it could say nothing */
 	client_resume(c);
 }

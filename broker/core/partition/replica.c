@@ -647,6 +647,24 @@ static void advance_high_watermark(struct replica *r, int64_t now_ms, struct rep
 	out->hw_moved = true;
 }
 
+int32_t replica_find_laggard(const struct replica *r, int64_t now_ms)
+{
+	int64_t lowest = i64_min(r->log_end, r->flushed);
+	int32_t id = lowest < r->log_end ? r->self : -1;
+
+	if (r->role != REPLICA_LEADER || r->high_watermark == r->log_end)
+		return -1;
+	for (int i = 0; i < r->n_peers; i++) {
+		const struct replica_peer *p = &replica_peers(r)[i];
+
+		if (p->log_end < lowest && counts(r, i, now_ms)) {
+			lowest = p->log_end;
+			id = p->id;
+		}
+	}
+	return id;
+}
+
 /* Besides the maximal isr, wait for whoever is about to join: else a leader alone in its isr runs
  * ahead of it for ever.  One that may not join must not hold us (KAFKA-15021). */
 static bool counts(const struct replica *r, int at, int64_t now_ms)

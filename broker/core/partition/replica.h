@@ -146,6 +146,9 @@ void replica_step(struct replica *, const struct replica_event *, struct replica
 void replica_check(const struct replica *);
 int32_t replica_isr_count(const struct replica *); /* committed */
 int32_t replica_min_isr(const struct replica *); /* min(min.insync.replicas, assignment) */
+/* Leader: the broker that holds the high watermark back, which is this one while its own sync
+ * does; -1: none. */
+int32_t replica_find_laggard(const struct replica *, int64_t now_ms);
 uint32_t replica_maximal_isr(const struct replica *);
 const struct replica_peer *replica_peer_of(const struct replica *, int32_t id); /* or NULL */
 uint32_t replica_mask_of(const struct replica *, const int32_t *ids, int32_t n); /* of those */

@@ -4,6 +4,7 @@
  * topic's row lasts until the topic is deleted, also when none of its replicas is here any more:
  * numbers that shrink would look like a restart. */
 #pragma once
+#include "broker/core/request/request_time.h"
 #include "common/base/metric.h"
 #include "kafka/apis.h"
 
@@ -27,6 +28,7 @@ struct counts {
 	struct metric sums[TOPIC_COUNTS];        /* deleted topics included */
 	/* by place in kafka_apis, until they are answered */
 	struct metric_times requests[KAFKA_APIS];
+	struct metric class_requests[REQUEST_CLASSES], class_us[REQUEST_CLASSES][REQUEST_PARTS];
 	struct metric_times commits;             /* acks=all: from the append until all have it */
 	struct metric connections;               /* now */
 	struct metric follower_fetches;          /* requests: isolation.h */

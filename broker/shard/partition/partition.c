@@ -229,3 +229,8 @@ void shard_note_applied(struct shard *s)
 	atomic_store(&s->applied, now);
 	nudge_send(s->broker->shards[0]->env, &s->look_at_applied);
 }
+
+int32_t partition_find_laggard(const struct partition *p, int64_t now_ms)
+{
+	return p->is_stepping ? p->laggard : replica_find_laggard(&p->replica, now_ms);
+}

@@ -137,6 +137,8 @@ struct partition {
 	int64_t recovery_point; /* once the log is closed */
 	int64_t seen_end;       /* its files were last checked when the log ended here */
 	struct list waits; /* parked acks=all appends, by required offset (delayed_produce.h) */
+	int32_t laggard;   /* as it was before the step, while is_stepping */
+	bool is_stepping;
 	struct list watches;    /* parked reads (read.h) */
 	struct list cold_loads, disk_waiters, in_refused_reads; /* cold_read.c */
 	/* On the shard's list of high watermarks that followers have not heard of. */
@@ -198,6 +200,8 @@ void partition_free(struct partition *);
 
 /* Feeds one event to the replica and carries out what follows from it. */
 void partition_step(struct partition *, const struct replica_event *);
+/* replica_find_laggard for a wait that ends now, perhaps because the laggard has caught up. */
+int32_t partition_find_laggard(const struct partition *, int64_t now_ms);
 /* The log refused: the directory goes offline, whoever waits is told. */
 void partition_fail(struct partition *, enum err);
 /* True: it is offline, or is so from now on: its directory failed with another one (KIP-112). */

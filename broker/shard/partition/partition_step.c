@@ -31,9 +31,14 @@ static void high_watermark_moved(struct partition *);
 void partition_step(struct partition *p, const struct replica_event *ev)
 {
 	struct replica_effects fx = { 0 };
+	bool is_nested = p->is_stepping;
 
 	ASSERT(p->state == PARTITION_OPEN);
+	p->laggard = partition_find_laggard(p, ev->now_ms);
+	p->is_stepping = true;
 	replica_step(&p->replica, ev, &fx);
+	if (ev->kind == REPLICA_EV_FLUSHED)
+		delayed_produce_note_sync(p);
 	if (fx.became_leader)
 		become_leader(p);
 	if (fx.became_follower || fx.lost_leadership)
@@ -48,6 +53,7 @@ void partition_step(struct partition *p, const struct replica_event *ev)
 		isr_propose(p, fx.isr, fx.proposal);
 	if (!list_empty(&p->deletes))
 		delete_records_check(p);
+	p->is_stepping = is_nested;
 }
 
 static void isr_text(const struct partition *p, char *out, size_t cap)

@@ -27,6 +27,7 @@ void delayed_produce_park(struct delayed_produce *w, struct partition *p, int64_
 	w->partition = p;
 	w->required = required;
 	w->since_us = env_mono_us(p->shard->env);
+	w->synced_us = p->replica.flushed >= required ? w->since_us : 0;
 	list_insert_before(pos, &w->node);
 	timer_init(&w->deadline, expired, w);
 	timer_after_ms(p->shard->env, &w->deadline, i64_max(timeout_ms, 0));
@@ -41,6 +42,21 @@ void delayed_produce_wake(struct partition *p)
 	       w->required <= p->replica.high_watermark)
 		finish(w, replica_kept_enough(&p->replica) ? KERR_NONE
 							   : KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
+}
+
+/* From the newest, so that those which only wait for a follower are not visited again. */
+void delayed_produce_note_sync(struct partition *p)
+{
+	int64_t now_us = env_mono_us(p->shard->env);
+
+	for (struct list *at = p->waits.prev; at != &p->waits; at = at->prev) {
+		struct delayed_produce *w = CONTAINER_OF(at, struct delayed_produce, node);
+
+		if (w->synced_us)
+			break;
+		if (w->required <= p->replica.flushed)
+			w->synced_us = now_us;
+	}
 }
 
 void delayed_produce_fail(struct partition *p, enum kerr e)
@@ -63,9 +79,14 @@ static void expired(void *arg)
 static void finish(struct delayed_produce *w, enum kerr e)
 {
 	struct shard *s = w->partition->shard;
+	int64_t now_us = env_mono_us(s->env), synced_us = w->synced_us ? w->synced_us : now_us;
+	int32_t laggard = partition_find_laggard(w->partition, now_us / 1000);
 
+	w->disk_us = synced_us - w->since_us;
+	w->remote_us = now_us - synced_us;
+	w->follower = laggard == w->partition->replica.self ? -1 : laggard;
 	if (e == KERR_NONE)
-		metric_time(&s->counts.commits, env_mono_us(s->env) - w->since_us);
+		metric_time(&s->counts.commits, now_us - w->since_us);
 	timer_clear(s->env, &w->deadline);
 	list_remove(&w->node);
 	w->done(w, e);

@@ -14,11 +14,14 @@ struct delayed_produce {
 	struct timer deadline;
 	struct partition *partition;
 	int64_t required;                       /* high watermark that makes it done */
-	int64_t since_us;
+	int64_t since_us, synced_us; /* the latter: 0 until the leader's own sync has covered it */
+	int64_t disk_us, remote_us;  /* when done: the wait for that sync, and then for `follower` */
+	int32_t follower;
 	void (*done)(struct delayed_produce *, enum kerr); /* once; off the list by then */
 };
 
 void delayed_produce_park(struct delayed_produce *, struct partition *, int64_t required,
 			  int64_t timeout_ms);
 void delayed_produce_wake(struct partition *);            /* all up to the high watermark */
+void delayed_produce_note_sync(struct partition *);
 void delayed_produce_fail(struct partition *, enum kerr); /* all */

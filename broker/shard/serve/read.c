@@ -140,6 +140,7 @@ static void read_all(struct read_call *c, bool only_woken)
 		is_urgent |= op->error != KERR_NONE || op->diverging.epoch != EPOCH_NONE ||
 			     op->producers || op->preferred_replica >= 0;
 		has_cold |= op->is_cold;
+		c->last_cold = op->is_cold ? op : c->last_cold;
 		if (!op->has_more || op->is_cold)
 			continue;
 		int64_t n = read_budget_take(&budget, op);

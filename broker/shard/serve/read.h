@@ -87,6 +87,7 @@ struct read_call {
 	int64_t bytes_max, threshold, bytes;
 	int64_t bytes_home; /* `bytes` at its last return; the requesting shard's field */
 	int64_t disk_wait_us;  /* for how long any of its ops was cold */
+	const struct read_op *last_cold; /* or NULL */
 	int64_t cold_since_us; /* of the last reading; 0: no op was cold */
 	bool waits_for_disk;   /* it returns when a cold op has been read, even without records */
 	int32_t producers_room; /* how many one answer may still tell of */

@@ -108,6 +108,15 @@ void out_str(struct out *o, struct str s)
 	out_cell(o, s.n ? copy(o, s) : "-", t.at);
 }
 
+/* A cell ends at a zero byte, which would let a client pass for another one. */
+void out_client_id(struct out *o, struct str id)
+{
+	if (id.n > 0 && memchr(id.at, 0, id.n) &&
+	    (out_is_for_people(o->cli) || o->cli->format == FORMAT_NAME))
+		id = str_of(text_of_user_str(o->cli, id));
+	out_str(o, id);
+}
+
 void out_z(struct out *o, const char *z)
 {
 	out_str(o, str_of(z));

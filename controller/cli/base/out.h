@@ -35,6 +35,7 @@ struct out {
 void out_begin(struct out *, struct cli *, const char *kind, const struct out_column *,
 	       int n_columns);
 void out_str(struct out *, struct str);
+void out_client_id(struct out *, struct str); /* it may contain zero bytes */
 void out_z(struct out *, const char *);
 void out_i64(struct out *, int64_t);
 void out_none(struct out *);                        /* "-", null */

@@ -98,15 +98,6 @@ static int compare_clients(const void *a, const void *b)
 	return order ? order : (x->port > y->port) - (x->port < y->port);
 }
 
-/* A cell ends at a zero byte, which would let a client pass for another one. */
-static void add_client_id(struct out *o, struct str id)
-{
-	if (id.n > 0 && memchr(id.at, 0, id.n) &&
-	    (out_is_for_people(o->cli) || o->cli->format == FORMAT_NAME))
-		id = str_of(text_of_user_str(o->cli, id));
-	out_str(o, id);
-}
-
 static void add_rows(struct out *o, int32_t broker, struct weir_clients_response *r)
 {
 	int64_t now_ms = time_now_ms();
@@ -118,7 +109,7 @@ static void add_rows(struct out *o, int32_t broker, struct weir_clients_response
 
 		if (i > 0 && compare_clients(c - 1, c) == 0)
 			continue; /* it moved to another shard during the listing */
-		add_client_id(o, c->client_id);
+		out_client_id(o, c->client_id);
 		out_i64(o, broker);
 		out_str(o, c->host);
 		out_i64(o, c->port);
@@ -290,7 +281,7 @@ static void add_samples(struct out *o, int32_t broker,
 			continue;
 		if (out_is_for_people(o->cli))
 			(void)str_skip_prefix(&name, STR("org.apache.kafka."));
-		add_client_id(o, c->client_id);
+		out_client_id(o, c->client_id);
 		out_z(o, id);
 		out_i64(o, broker);
 		out_str(o, c->host);

@@ -201,6 +201,7 @@ INDEPENDENT = [
 
     Row("clients list", "probe-1", "probe-2"),
     Row("clients metrics", "probe.gauge1", "probe.gauge2"),
+    Row("requests slow --limit 1000", r"\dZ 1 [A-Z]", r"\dZ 2 [A-Z]"),
     Row("quotas list", "alice"),
     Row("quotas set --user bob produce=20MB/s", effect=("quotas list", "bob")),
     Row("users list", "alice"),
@@ -365,11 +366,21 @@ def create_users(c):
     c.weir("quotas", "set", "--user", "alice", "produce=10MB/s")
 
 
+def provoke_slow_request(line):
+    """A broker holds each of these for 2 ms, so the last ones queue."""
+    for _ in range(10):
+        line.send("Metadata", 1, topics=[])
+    for _ in range(10):
+        line.receive("Metadata", 1)
+    return line.ask("WeirSlowRequests", 0, until_ms=2 ** 62)["matches"]
+
+
 def connect_clients(c):
     c.weir("configs", "set", "client-metrics/probes", "metrics=probe.", "interval.ms=3600000", "match=client_id=probe-.*")
     for broker in (1, 2):
         line = c.stack.enter_context(Line(c.brokers[broker]["address"], f"probe-{broker}"))
         expect_eq(push(line, subscribe(line), encode_payload(encode_metric(f"probe.gauge{broker}", 1.0))), 0, "the push's error")
+        wait_for(lambda line=line: provoke_slow_request(line), 30, "a slow request")
 
 
 def create_mirrors(c, source):
