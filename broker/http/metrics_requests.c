@@ -6,21 +6,25 @@
 #include "broker/shard/base/shard.h"
 #include "common/web/prom.h"
 
-#define NAME(part) "kafka_network_requestmetrics_" part "timems"
 #define PART(name) (1u << REQUEST_##name)
 
 static const struct family {
 	const char *name, *help;
 	unsigned parts;
 } families[] = {
-	{ NAME("requestqueue"), "Time behind earlier requests of the connection.", PART(QUEUE) },
-	{ NAME("local"), "Time of this broker's threads and disks.", PART(LOCAL) | PART(DISK) },
-	{ NAME("remote"), "Time waiting for other nodes, and in long polls.",
-	  PART(REMOTE) | PART(IDLE) },
-	{ NAME("throttle"), "Time for which quotas paused the connection.", PART(THROTTLE) },
-	{ NAME("responsequeue"), "Time behind earlier responses.", PART(RESPONSE_QUEUE) },
-	{ NAME("responsesend"), "Time until the kernel had the response.", PART(SEND) },
-	{ NAME("total"), "The sum of the other request times.", ~0u },
+	{ "kafka_network_requestmetrics_requestqueuetimems",
+	  "Time behind earlier requests of the connection.", PART(QUEUE) },
+	{ "kafka_network_requestmetrics_localtimems", "Time of this broker's threads and disks.",
+	  PART(LOCAL) | PART(DISK) },
+	{ "kafka_network_requestmetrics_remotetimems",
+	  "Time waiting for other nodes, and in long polls.", PART(REMOTE) | PART(IDLE) },
+	{ "kafka_network_requestmetrics_throttletimems",
+	  "Time for which quotas paused the connection.", PART(THROTTLE) },
+	{ "kafka_network_requestmetrics_responsequeuetimems", "Time behind earlier responses.",
+	  PART(RESPONSE_QUEUE) },
+	{ "kafka_network_requestmetrics_responsesendtimems",
+	  "Time until the kernel had the response.", PART(SEND) },
+	{ "kafka_network_requestmetrics_totaltimems", "The sum of the other request times.", ~0u },
 };
 static const char *const class_names[REQUEST_CLASSES] = {
 	[CLASS_OTHER] = "Other",

@@ -15,7 +15,7 @@ struct delayed_produce {
 	struct partition *partition;
 	int64_t required;                       /* high watermark that makes it done */
 	int64_t since_us, synced_us; /* the latter: 0 until the leader's own sync has covered it */
-	int64_t disk_us, remote_us;  /* when done: the wait for that sync, and then for `follower` */
+	int64_t disk_us, remote_us;  /* when done: the wait for that sync, then for `follower` */
 	int32_t follower;
 	void (*done)(struct delayed_produce *, enum kerr); /* once; off the list by then */
 };
