@@ -101,7 +101,8 @@ static const struct conf_row rows[] = {
 	    "quota allow",
 	    .is_capped = true),
 	I32("num.io.threads", io_threads, 1, 256, "8",
-	    "threads of each log directory for flushes and recovery, and as many for cold reads", .is_capped = true),
+	    "threads of each log directory for flushes and recovery, and as many for cold reads",
+	    .is_capped = true),
 	I64("log.dir.dirty.bytes.max", dirty_bytes_max, -1, INT64_MAX, "-1",
 	    "unflushed bytes in each log directory at which its busiest partitions wait for the "
 	    "disk; -1 divides a tenth of the memory among the directories; 0 is no limit",
