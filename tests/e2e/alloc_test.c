@@ -28,6 +28,8 @@
 /* Periodic work allocates, and a slow machine would see more of it. */
 #define NO_HEARTBEATS "broker.heartbeat.interval.ms=60000\n"
 #define NO_CHECKPOINTS "replica.high.watermark.checkpoint.interval.ms=3600000\n"
+/* So does the job that extends a growing segment's blocks. */
+#define ONE_PREALLOCATION "log.preallocate=true\nlog.segment.bytes=33554432\n"
 #define LONG_SESSION "broker.session.timeout.ms=3600000\n"
 
 struct rig {
@@ -125,7 +127,8 @@ static bool begin(struct rig *r)
 	(void)snprintf(
 		text, sizeof(text),
 		"node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs=%s/b\n"
-		"controller.quorum.bootstrap.servers=127.0.0.1:%d\n" NO_HEARTBEATS NO_CHECKPOINTS,
+		"controller.quorum.bootstrap.servers=127.0.0.1:%d\n" NO_HEARTBEATS NO_CHECKPOINTS
+			ONE_PREALLOCATION,
 		dir, port);
 	if (!EXPECT_OK(conf_parse(r->boot.store, str_of(text), "test", why, sizeof(why))) ||
 	    !EXPECT_OK(boot_conf_finish(&r->boot, why, sizeof(why))) ||

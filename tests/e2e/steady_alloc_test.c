@@ -109,7 +109,9 @@ static bool start_broker(struct rig *r, int id)
 		"controller.quorum.bootstrap.servers=127.0.0.1:%d\n"
 		/* Checkpoints and heartbeats allocate, and their number depends on elapsed time. */
 		"broker.heartbeat.interval.ms=60000\n"
-		"replica.high.watermark.checkpoint.interval.ms=3600000\n",
+		"replica.high.watermark.checkpoint.interval.ms=3600000\n"
+		/* So does the job that extends a growing segment's blocks. */
+		"log.preallocate=true\nlog.segment.bytes=67108864\n",
 		id, test_take_port(), r->dir, id, r->controller_port);
 	boot_init(&b->boot);
 	e = conf_parse(b->boot.store, str_of(text), "test", why, sizeof(why));
