@@ -83,7 +83,8 @@ void client_send(struct req *q, struct writer *w)
 			v[n++] = (struct span){ .buf = buf_get(b), .at = at, .n = cut[i].at - at };
 		v[n++] = (struct span){ .file = file_get(cut[i].file),
 					.at = cut[i].file_at,
-					.n = cut[i].n };
+					.n = cut[i].n,
+					.may_be_cold = q->timing.done_us != 0 };
 		at = cut[i].at;
 	}
 	if (end > at)

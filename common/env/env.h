@@ -92,7 +92,7 @@ enum file_flags {
 	FILE_CREATE = 4,
 	FILE_EXCLUSIVE = 8,
 	FILE_TRUNCATE = 16,
-	FILE_KEPT = 32, /* it stays open: the last descriptors are for those that don't */
+	FILE_KEPT = 32,   /* it stays open: the last descriptors are for those that don't */
 	FILE_SECRET = 64, /* made for this user alone */
 };
 struct file_name { /* what files->list hands out */
@@ -144,7 +144,7 @@ struct files_ops {
 	enum err (*link)(struct env *, const char *from, const char *to);
 	enum err (*unlink)(struct env *, const char *path); /* ERR_NOT_FOUND is not logged */
 	enum err (*mkdir)(struct env *, const char *path); /* existing is fine; ERR_IO: no parent */
-	enum err (*rmdir)(struct env *, const char *path);  /* with everything below it */
+	enum err (*rmdir)(struct env *, const char *path); /* with everything below it */
 	/* After an error what was handed out is not all there is: it counts for nothing. */
 	enum err (*list)(struct env *, const char *path,
 			 void (*each)(void *arg, const struct file_name *), void *arg);
@@ -212,6 +212,7 @@ struct span {
 	struct file *file;
 	int64_t at; /* offset into it */
 	int64_t n;
+	bool may_be_cold; /* the file's range has waited since it was found in the page cache */
 };
 
 #define CONN_FRAME_MAX (100u << 20)
@@ -287,8 +288,8 @@ struct env_ops {
 	void (*submit)(struct env *, struct job *);
 	void (*stop)(struct env *); /* leave the actor's loop after this turn */
 	void (*work_all)(struct env *, struct job *first); /* env_work_all; NULL: one by one */
-	void (*give_way)(void); /* env_give_way; may be NULL */
-	void (*sleep_until)(int64_t at_us); /* env_sleep_until; may be NULL */
+	void (*give_way)(void);                            /* env_give_way; may be NULL */
+	void (*sleep_until)(int64_t at_us);                /* env_sleep_until; may be NULL */
 };
 
 struct env {

@@ -7,8 +7,8 @@
  *
  * With TLS all spans are copied into the stage and sealed there, unless the kernel encrypts.
  *
- * A file span is in the page cache when it is pushed.  If a slow peer keeps it waiting, it is
- * tested again, and a job loads what was evicted. */
+ * The sender has found a file span in the page cache.  If it has waited since, behind another
+ * response or for a slow peer, it is tested again, and a job loads what was evicted. */
 #include "common/net/tls.h"
 #include "common/base/endian.h"
 #include "common/base/log.h"
@@ -51,7 +51,7 @@ static enum err send_sealed(struct conn *, size_t *budget);
 static void set_span(struct conn *c, struct conn_out *o, const struct span *s)
 {
 	o->span = *s;
-	o->cached_to = s->at + s->n;
+	o->cached_to = s->may_be_cold ? s->at : s->at + s->n;
 	o->cached_us = s->file ? env_mono_us(&c->loop->env) : 0;
 }
 

@@ -56,13 +56,17 @@ static void send_batch(struct bench_stream *s, struct bench_request request)
 	if (is_stamped) {
 		bench_stamp_batch(own->at + batch_at, run->pool.batch_bytes, run->stamps.run_id,
 				  request.due_us);
-		spans[n++] = (struct span){ own, NULL, SIZE_BYTES, own->len - SIZE_BYTES };
-	} else {
-		spans[n++] = (struct span){ own, NULL, SIZE_BYTES, body_at - SIZE_BYTES };
 		spans[n++] =
-			(struct span){ buf_get(batch->buf), NULL, BATCH_HEADER_BYTES, body_bytes };
+			(struct span){ .buf = own, .at = SIZE_BYTES, .n = own->len - SIZE_BYTES };
+	} else {
+		spans[n++] =
+			(struct span){ .buf = own, .at = SIZE_BYTES, .n = body_at - SIZE_BYTES };
+		spans[n++] = (struct span){ .buf = buf_get(batch->buf),
+					    .at = BATCH_HEADER_BYTES,
+					    .n = body_bytes };
 		if (is_flexible)
-			spans[n++] = (struct span){ buf_get(own), NULL, body_at, TAG_BYTES };
+			spans[n++] =
+				(struct span){ .buf = buf_get(own), .at = body_at, .n = TAG_BYTES };
 	}
 	run->env->peers->send(s->conn.conn, spans, n);
 	run->sent_bytes += request.bytes;

@@ -1,14 +1,12 @@
 /* disk_cache.c - see disk_cache.h. */
 #include "tests/sim/world/disk_cache.h"
 
-#include "tests/sim/check/rules.h"
-
 void disk_note_wait(const struct disk *d, const char *operation)
 {
 	const struct actor *a = d->world->running;
 
-	if (a && a->machine->must_not_wait && !d->world->is_watched)
-		rule_broken(91, "%s on %s", operation, a->machine->name);
+	if (a && a->machine->on_disk_wait && !d->world->is_watched)
+		a->machine->on_disk_wait(a->machine, operation);
 }
 
 static bool is_tracked(const struct disk *d, int64_t n)

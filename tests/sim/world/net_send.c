@@ -6,6 +6,16 @@ static void flush(struct conn *);
 static void do_nothing(void *unused, void *);
 static void on_move(void *conn, void *unused);
 
+/* A real connection leaves this to a job. */
+static void load_span(struct world *w, const struct span *s)
+{
+	struct actor *running = w->running;
+
+	w->running = NULL;
+	s->file->ops->warm(s->file, s->at, s->n);
+	w->running = running;
+}
+
 void sim_send(struct conn *c, const struct span *v, int n)
 {
 	int64_t bytes = 0, at = 0;
@@ -19,6 +29,8 @@ void sim_send(struct conn *c, const struct span *v, int n)
 	for (int i = 0; i < n; i++) {
 		bool is_whole = true;
 
+		if (v[i].may_be_cold)
+			load_span(c->machine->world, &v[i]);
 		if (v[i].buf)
 			memcpy(p->at + at, v[i].buf->at + v[i].at, (size_t)v[i].n);
 		else

@@ -5,6 +5,7 @@
 
 #include "common/base/log.h"
 #include "common/base/text.h"
+#include "tests/sim/check/rules.h"
 
 #define WHY_BYTES 512
 #define EXIT_POLL_US 1000
@@ -120,15 +121,20 @@ bool sim_node_runs(const struct sim_node *n)
 
 /* ---- start ---------------------------------------------------------------------------------- */
 
+static void report_disk_wait(const struct machine *m, const char *operation)
+{
+	rule_broken(91, "%s on %s", operation, m->name);
+}
+
 void sim_node_start(struct sim_node *n)
 {
 	machine_start(n->machine);
-	n->machine->must_not_wait = false;
+	n->machine->on_disk_wait = NULL;
 	n->n_starts++;
 	n->is_stopping = false;
 	actor_run(&n->machine->actor[0], n->is_controller ? start_controller : start_broker, n,
 		  NULL);
-	n->machine->must_not_wait = n->broker != NULL;
+	n->machine->on_disk_wait = n->broker ? report_disk_wait : NULL;
 	if (!n->broker && !n->controller)
 		machine_kill(n->machine);
 }
@@ -205,7 +211,7 @@ static void forget(struct sim_node *n)
 {
 	n->broker = NULL;
 	n->controller = NULL;
-	n->machine->must_not_wait = false;
+	n->machine->on_disk_wait = NULL;
 }
 
 void sim_node_kill(struct sim_node *n)
@@ -279,7 +285,7 @@ static void exit_when_quiet(void *x, void *unused)
 		machine_at(m, m->world->now_us + EXIT_POLL_US, exit_when_quiet, n, NULL);
 		return;
 	}
-	m->must_not_wait = false;
+	m->on_disk_wait = NULL;
 	m->world->running = &m->actor[0];
 	if (n->broker) {
 		boot_free(n->broker, true);

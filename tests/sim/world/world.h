@@ -59,26 +59,27 @@ struct machine {
 	int id;
 	char name[16];
 	enum machine_state state;
-	uint32_t life; /* grows with every start and end of a process */
+	uint32_t life;   /* grows with every start and end of a process */
 	uint32_t losses; /* of power, or of sectors */
 	int n_actors;
 	bool has_watchdog; /* its last actor, which accepts no connections */
 	bool is_rejecting; /* peers->reject_all */
 	struct actor actor[WORLD_ACTORS_MAX];
 	struct disk *disk;
-	struct list conns, listeners; /* in the order they came */
-	struct list held;             /* events that came due while it was paused */
+	struct list conns, listeners;   /* in the order they came */
+	struct list held;               /* events that came due while it was paused */
 	int64_t lookup_us, distance_us; /* added to its name lookups; to its round trips */
-	int64_t n_jobs, n_mail;       /* submitted and not done; on its way */
+	int64_t n_jobs, n_mail;         /* submitted and not done; on its way */
 	int64_t wall_skew_ms;
-	int64_t turn_us_max; /* how long an actor may take to notice */
-	int64_t job_us_more; /* its device is slow: a job may wait so much longer */
-	int64_t hung_until_us; /* its device does not answer: no job ends before */
-	int slow_disk, hung_disk; /* the job->disk that these two apply to; DISK_NONE: all */
+	int64_t turn_us_max;       /* how long an actor may take to notice */
+	int64_t job_us_more;       /* its device is slow: a job may wait so much longer */
+	int64_t hung_until_us;     /* its device does not answer: no job ends before */
+	int slow_disk, hung_disk;  /* the job->disk that these two apply to; DISK_NONE: all */
 	const char *frozen_device; /* "/data": writes to it block during the hang; NULL: none */
 	int64_t sip_us;        /* it reads its connections so slowly: a pause after each frame */
 	int64_t deaf_until_us; /* its queue of connections is full: who dials hears nothing */
-	bool must_not_wait;    /* its actors are the shards of a serving broker: disk_cache.h */
+	/* Set while its actors are the shards of a serving broker: disk_cache.h. */
+	void (*on_disk_wait)(const struct machine *, const char *operation);
 	struct prng prng;
 };
 
@@ -99,13 +100,13 @@ struct world {
 	int n_machines;
 	struct route route[WORLD_MACHINES_MAX][WORLD_MACHINES_MAX];
 	uint64_t hash, n_events;
-	int64_t job_us_max;      /* how long a job may wait for its thread */
-	struct actor *running;   /* whose turn it is; NULL between turns */
-	struct machine *last;    /* whose event was the last one; NULL: the world's */
-	struct list conns;       /* every one there ever was; freed with the world */
+	int64_t job_us_max;       /* how long a job may wait for its thread */
+	struct actor *running;    /* whose turn it is; NULL between turns */
+	struct machine *last;     /* whose event was the last one; NULL: the world's */
+	struct list conns;        /* every one there ever was; freed with the world */
 	void (*after)(void *arg); /* after every event: the invariants */
-	int64_t cache_us; /* how long an unused page stays cached; 0: for ever */
-	bool has_copying_disks; /* their file systems are copy-on-write */
+	int64_t cache_us;         /* how long an unused page stays cached; 0: for ever */
+	bool has_copying_disks;   /* their file systems are copy-on-write */
 	bool is_watched;          /* they are at it: what they read never fails */
 	void *arg;
 	/* NULL, or whether a packet that just came to an end stays on its way, and with it all that
@@ -134,7 +135,7 @@ void machine_kill(struct machine *);
 void machine_power_off(struct machine *);
 void machine_pause(struct machine *);
 void machine_resume(struct machine *);
-bool machine_runs(const struct machine *); /* has a process: up or paused */
+bool machine_runs(const struct machine *);         /* has a process: up or paused */
 bool machine_has_messages(const struct machine *); /* for its actors, or between them */
 /* Dies with the process, waits while it is paused. */
 void machine_at(struct machine *, int64_t at_us, happen *, void *a, void *b);
