@@ -6,7 +6,7 @@
  * (topic_conf.h).  Text lives in the conf_store. */
 #pragma once
 #include "broker/config/sasl_conf.h"
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 #include "common/env/env.h"
 #include "common/env/tls.h"
 #include "common/meta/config/dynamic_conf.h"

@@ -5,7 +5,7 @@
  * any sasl.jaas.config takes its module from the JAAS file. */
 #pragma once
 #include "broker/authn/core/oauth_claims.h"
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 #include "common/crypto/sasl.h"
 #include "common/env/jaas_file.h"
 

@@ -1,7 +1,7 @@
 /* address.c - see address.h. */
 #include "common/env/address.h"
 
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 #include "common/base/text.h"
 
 static bool is_host(struct str s)

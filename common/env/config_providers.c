@@ -8,8 +8,8 @@
 #include <stdlib.h>
 
 #include "common/base/log.h"
-#include "common/base/placeholder.h"
-#include "common/base/properties.h"
+#include "common/base/conf/placeholder.h"
+#include "common/base/conf/properties.h"
 #include "common/base/redact.h"
 #include "common/base/text.h"
 #include "common/base/utf8_text.h"

@@ -4,7 +4,7 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 
-#include "common/base/properties.h"
+#include "common/base/conf/properties.h"
 
 #define PREFIX "KAFKA_"
 

@@ -2,7 +2,7 @@
  *
  * Order: default < file < environment (with --from-env) < --override. */
 #pragma once
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 
 #define SERVER_USAGE_FLAGS                                                                         \
 	"[--from-env] [--override KEY=VALUE]... [--check-config | --print-config]"

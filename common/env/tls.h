@@ -5,7 +5,7 @@
  * Established connections continue, unless the peer's certificate has been revoked. */
 #pragma once
 #include "common/base/arena.h"
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 
 struct env;
 struct conn;

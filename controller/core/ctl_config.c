@@ -5,7 +5,7 @@
  * result is checked against the rows of topic_conf, and only differences become records. */
 #include <stdio.h>
 
-#include "common/base/placeholder.h"
+#include "common/base/conf/placeholder.h"
 #include "common/base/text.h"
 #include "common/meta/config/balancer_conf.h"
 #include "common/meta/config/client_metrics.h"

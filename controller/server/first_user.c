@@ -1,7 +1,7 @@
 #include "controller/server/first_user.h"
 
 #include "common/base/log.h"
-#include "common/base/properties.h"
+#include "common/base/conf/properties.h"
 #include "common/base/text.h"
 #include "common/crypto/jaas.h"
 #include "common/crypto/sasl.h"

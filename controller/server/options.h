@@ -1,7 +1,7 @@
 /* options.h - the controller's options file: the same server.properties that Kafka's controller
  * reads.  What only brokers act on is accepted and left alone, so one file may serve both. */
 #pragma once
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 #include "common/env/tls.h"
 #include "controller/server/node.h"
 

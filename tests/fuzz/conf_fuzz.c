@@ -1,5 +1,5 @@
 /* conf_fuzz.c - any bytes as a properties file: options set, or one sentence. */
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 #include "common/base/log.h"
 #include "tests/lib/heard.h"
 

@@ -1,5 +1,5 @@
 /* placeholder_fuzz.c - any bytes as a value with placeholders, and as an environment variable. */
-#include "common/base/placeholder.h"
+#include "common/base/conf/placeholder.h"
 #include "common/env/kafka_variables.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *at, size_t n);

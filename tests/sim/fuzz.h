@@ -1,5 +1,5 @@
 /* fuzz.h - any row of the options of brokers, topics and controllers that has a fuzz range may get
- * a value from it: the ranges stand beside the rows, see common/base/conf.h. */
+ * a value from it: the ranges stand beside the rows, see common/base/conf/conf.h. */
 #pragma once
 #include "tests/sim/swarm.h"
 

@@ -10,7 +10,7 @@
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/base/shard.h"
 #include "common/base/log.h"
-#include "common/base/placeholder.h"
+#include "common/base/conf/placeholder.h"
 #include "common/crypto/cipher.h"
 #include "common/crypto/crypto.h"
 #include "common/env/address.h"

@@ -2,7 +2,7 @@
  *
  * They are in no node's file, so every controller and every broker has the same values. */
 #pragma once
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 #include "common/meta/image.h"
 
 #define BALANCER_CONF_PREFIX "balancer."

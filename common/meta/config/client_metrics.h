@@ -1,6 +1,6 @@
 /* client_metrics.h - the configs of a client metrics subscription (KIP-714, resource type 16). */
 #pragma once
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 #include "common/meta/image.h"
 
 #define CLIENT_METRICS_INTERVAL_MS 300000 /* the default, and the longest that a client gets */

@@ -5,7 +5,7 @@
  * broker's dynamic config, else the cluster-wide one, else the broker's options file, else the
  * row's default.  The controller checks against the rows, brokers run on the values. */
 #pragma once
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 #include "common/meta/image.h"
 
 /* Limits that the broker has as a whole, and each listener for itself. */

@@ -1,7 +1,7 @@
 /* group_conf.h - the configs of one consumer group or share group (Kafka's resource type 32).
  * They hold for that group instead of its broker's options. */
 #pragma once
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 #include "common/meta/image.h"
 
 #define GROUP_DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"

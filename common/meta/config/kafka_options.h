@@ -4,7 +4,7 @@
  * Each kind of node parses the options that it applies with its own rows.  This table answers for
  * all other names: in a node's file, in a change of dynamic configs, and in a description. */
 #pragma once
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 
 #define KAFKA_CONTROLLERS_DECIDE "the controllers decide this: set it in their files"
 

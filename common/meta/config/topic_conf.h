@@ -14,7 +14,7 @@
  *
  * Rows named internal.* are for tests and tools, and described only where they are set. */
 #pragma once
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 #include "common/meta/image.h"
 
 enum topic_compression {

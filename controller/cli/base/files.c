@@ -1,6 +1,6 @@
 /* files.c - reads and writes whole files.  A file is replaced atomically, by a rename. */
 #include "controller/cli/base/files.h"
-#include "common/base/properties.h"
+#include "common/base/conf/properties.h"
 #include "common/base/text.h"
 #include "common/base/utf8.h"
 #include "common/env/config_providers.h"

@@ -1,7 +1,7 @@
 /* chaos_plan.c - see chaos_plan.h. */
 #include "controller/cli/chaos/chaos_plan.h"
 
-#include "common/base/properties.h"
+#include "common/base/conf/properties.h"
 #include "common/meta/config/kafka_options.h"
 #include "controller/cli/base/times.h"
 #include "controller/cli/chaos/workload/workload.h"

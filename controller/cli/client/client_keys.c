@@ -3,7 +3,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
-#include "common/base/properties.h"
+#include "common/base/conf/properties.h"
 #include "common/base/text.h"
 #include "common/env/tls.h"
 #include "common/meta/config/kafka_options.h"

@@ -1,5 +1,5 @@
 /* cmd_profile.c - weir profile show, list, describe, use and delete. */
-#include "common/base/properties.h"
+#include "common/base/conf/properties.h"
 #include "common/base/text.h"
 #include "common/crypto/jaas.h"
 #include "controller/cli/base/confirm.h"

@@ -2,8 +2,8 @@
  *
  * The profile is a copy of --command-config, followed by the options that flags set.  Placeholders
  * stay unresolved, and relative paths become absolute, as it is used from any directory. */
-#include "common/base/placeholder.h"
-#include "common/base/properties.h"
+#include "common/base/conf/placeholder.h"
+#include "common/base/conf/properties.h"
 #include "common/base/text.h"
 #include "common/base/utf8.h"
 #include "common/crypto/sasl.h"

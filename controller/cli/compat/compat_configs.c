@@ -1,6 +1,6 @@
 /* compat_configs.c - kafka-configs for topics and brokers; for users, clients and addresses see
  * compat_clients.c. */
-#include "common/base/properties.h"
+#include "common/base/conf/properties.h"
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/compat/compat.h"

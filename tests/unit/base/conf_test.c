@@ -1,4 +1,4 @@
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 
 #include "common/base/log.h"
 #include "tests/lib/heard.h"

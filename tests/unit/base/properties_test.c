@@ -1,4 +1,4 @@
-#include "common/base/properties.h"
+#include "common/base/conf/properties.h"
 
 #include "common/base/prng.h"
 #include "common/base/text.h"

@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/placeholder.h"
-#include "common/base/properties.h"
+#include "common/base/conf/placeholder.h"
+#include "common/base/conf/properties.h"
 #include "common/base/redact.h"
 #include "common/base/text.h"
 #include "common/env/kafka_variables.h"

@@ -1,4 +1,4 @@
-#include "common/base/placeholder.h"
+#include "common/base/conf/placeholder.h"
 
 #include "common/base/text.h"
 

@@ -1,5 +1,5 @@
 /* conf_value.c - a value: is it one that its option can have, and into the field with it. */
-#include "common/base/conf_priv.h"
+#include "common/base/conf/conf_priv.h"
 
 #include <stdio.h>
 

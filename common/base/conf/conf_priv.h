@@ -1,6 +1,6 @@
 /* conf_priv.h - what conf.c, the store of options, and conf_value.c share. */
 #pragma once
-#include "common/base/conf.h"
+#include "common/base/conf/conf.h"
 
 union conf_parsed {
 	int64_t i64;

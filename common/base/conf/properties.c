@@ -2,7 +2,7 @@
  *
  * The file becomes UTF-8 once, in a copy; lines are then joined and unescaped in place, since
  * neither makes a text longer. */
-#include "common/base/properties.h"
+#include "common/base/conf/properties.h"
 
 #include "common/base/text.h"
 #include "common/base/utf8.h"

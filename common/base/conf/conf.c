@@ -3,10 +3,10 @@
  * Every option keeps its value twice: parsed, in the field of the options struct, and as the text
  * it was given as.  Of a key that a file has twice the last one counts, and the name of an option
  * before its alias, both as in Kafka; what does not count is a warning. */
-#include "common/base/conf_priv.h"
+#include "common/base/conf/conf_priv.h"
 
 #include "common/base/log.h"
-#include "common/base/properties.h"
+#include "common/base/conf/properties.h"
 #include "common/base/text.h"
 
 #define SCOPE "listener.name."
