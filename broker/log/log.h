@@ -140,7 +140,6 @@ struct plog_time {
 };
 must_check enum err plog_find_time(struct plog *, int64_t timestamp_ms, int64_t bound,
 				  struct plog_time *);
-must_check enum err plog_find_max_time(struct plog *, int64_t bound, struct plog_time *);
 
 /* Truncate keeps what lies below offset and ends at a batch boundary at or below it; restart drops
  * everything and begins empty at offset.  Both block for a moment when whole segments go, or the

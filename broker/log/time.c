@@ -113,15 +113,6 @@ enum err plog_get_max_time(struct plog *l, int64_t *timestamp_ms)
 	return plog_fail(l, e);
 }
 
-enum err plog_find_max_time(struct plog *l, int64_t bound, struct plog_time *out)
-{
-	int64_t max_time_ms;
-	enum err e = plog_get_max_time(l, &max_time_ms);
-
-	*out = nothing;
-	return max_time_ms < 0 ? e : plog_find_time(l, max_time_ms, bound, out);
-}
-
 /* The header tells first and last time of a batch; nearly always they are milliseconds apart. */
 static enum err read_time(struct plog *l, const struct log_walk *hop, int64_t offset,
 			  int64_t *out_ms)

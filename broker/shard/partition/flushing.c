@@ -118,7 +118,7 @@ bool flushing_is_over(const struct partition *p)
 	return !needs_sync(p) || plog_durable_end(p->log) == plog_end(p->log);
 }
 
-void flushing_tell(struct partition *p)
+static void report_durable_end(struct partition *p)
 {
 	int64_t flushed = needs_sync(p) ? plog_durable_end(p->log) : INT64_MAX;
 
@@ -193,7 +193,7 @@ static void flush_work(struct job *job)
 static void go_on(struct partition *p)
 {
 	flushing_due(p);
-	flushing_tell(p);
+	report_durable_end(p);
 	PARTITION_NOTIFY(flushed, p);
 }
 
@@ -447,7 +447,7 @@ void flushing_note_config(struct partition *p)
 {
 	if (p->conf.flush_ack != TOPIC_ACK_SYNCED)
 		(void)!flushing_stop_buffering(p);
-	flushing_tell(p);
+	report_durable_end(p);
 	if (!flushing_is_over(p))
 		flushing_due(p);
 }

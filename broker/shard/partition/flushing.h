@@ -19,8 +19,6 @@ void flushing_init(struct shard *);
  * (prealloc.h).  Also releases old pages (page_cache.h). */
 void flushing_due(struct partition *);
 bool flushing_is_over(const struct partition *); /* nobody waits for the device */
-/* The setting, or the log, is another one: tells the replica what of it counts. */
-void flushing_tell(struct partition *);
 /* Its directory may live on in the trash or as a stray, where no replay finds it: syncs it
  * first. */
 void flushing_note_dropped(struct partition *);

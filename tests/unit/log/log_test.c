@@ -419,7 +419,8 @@ TEST(finds_offsets_by_time_as_a_linear_scan_does)
 		EXPECT_EQ(found.offset, want);
 		EXPECT_OK(plog_find_time(k.l, target, want, &found));
 		EXPECT_EQ(found.offset, -1);
-		EXPECT_OK(plog_find_max_time(k.l, k.end, &found));
+		EXPECT_OK(plog_get_max_time(k.l, &target));
+		EXPECT_OK(plog_find_time(k.l, target, k.end, &found));
 		EXPECT_EQ(found.offset, max_at);
 		EXPECT_EQ(found.timestamp_ms, max);
 		if (i == 200) {
