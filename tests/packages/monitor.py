@@ -92,8 +92,8 @@ def every_name_is_in_a_scrape():
         give_news(c)
         add_share_group(c)
         c.weir("mirror", "create", "dr", "--from", source.bootstrap, "--topics", "copied-.*")
-        wait_for(lambda: {"kafka_consumergroup_lag", "weir_sharegroup_backlog", "weir_mirror_partitions"} <= names_of(c), 40,
-                 "the groups and the mirror")
+        late = {"kafka_consumergroup_lag", "weir_sharegroup_backlog", "weir_mirror_partitions", "weir_disk_state"}
+        wait_for(lambda: late <= names_of(c), 40, "the groups, the mirror and the first disk report")
         expect_eq(sorted(asked - names_of(c)), [], "names that no node has")
 
 
