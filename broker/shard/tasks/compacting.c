@@ -19,7 +19,8 @@
 #include "common/base/log.h"
 
 #define WORKERS_MAX 64
-#define WANTED_AGAIN_MS 20 /* its last segment is on the way to the device */
+#define COMMIT_WAIT_MS 5000 /* then a request compacts only the committed segments */
+#define WANTED_AGAIN_MS 20  /* its last segment is on the way to the device */
 
 struct candidate {
 	double ratio; /* of dirty bytes; 2: wanted; -1: none */
@@ -273,6 +274,18 @@ static bool is_half_closed(const struct partition *p)
 	       plog_is_closing(p->log, p->compact->end_then);
 }
 
+/* A round stops at the high watermark, which a follower learns late, and at the first aborted
+ * transaction that is not in a .txnindex yet.  A request would end with nothing compacted. */
+static bool awaits_bounds(const struct partition *p)
+{
+	const struct compact_note *n = p->compact;
+
+	if (persist_is_busy(p) && persist_busy_at(p) <= n->end_then)
+		return true;
+	return p->replica.high_watermark < i64_min(n->end_then, plog_end(p->log)) &&
+	       env_mono_ms(p->shard->env) < n->requested_ms + COMMIT_WAIT_MS;
+}
+
 static bool knows_oldest(const struct partition *p, const struct compact_extent *extent)
 {
 	return p->compact && p->compact->oldest_at == extent->from;
@@ -301,7 +314,8 @@ static void look_at(struct partition *p, struct candidate *best)
 
 	if (!is_idle(p, env_mono_ms(p->shard->env)))
 		return;
-	if (dirs_is_stalled(p->shard->broker->dirs, p->dir) || (is_wanted && is_half_closed(p))) {
+	if (dirs_is_stalled(p->shard->broker->dirs, p->dir) ||
+	    (is_wanted && (is_half_closed(p) || awaits_bounds(p)))) {
 		best->is_waiting |= is_wanted;
 		return;
 	}
@@ -382,6 +396,7 @@ static void note_request(struct partition *p, enum err e)
 	struct compact_note *n = compacting_note(p);
 
 	n->is_wanted = e == ERR_OK;
+	n->requested_ms = env_mono_ms(p->shard->env);
 	n->next_ms = 0;
 	n->err = e;
 	n->bytes_then = plog_bytes(p->log);

@@ -19,6 +19,7 @@ struct compact_note {
 	struct compact_run *run; /* NULL: not at work */
 	bool is_wanted;          /* somebody asked: dirty enough or not */
 	bool is_rolling;         /* for that request */
+	int64_t requested_ms;    /* monotonic */
 	int64_t oldest_at, oldest_ms; /* the first dirty offset and its time; -1: not read */
 	int64_t bytes_then, end_then; /* of the log; bytes -1: this process was never asked */
 	int64_t records_gone;    /* since then */
