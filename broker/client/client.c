@@ -525,7 +525,7 @@ void req_new_image(struct req *q)
 static void reply(struct client *c, struct req *q)
 {
 	struct shard *s = c->home->shard;
-	int64_t now_us = env_mono_us(s->env), pause_ms = charge_reply(q, now_us);
+	int64_t now_us = env_mono_us(s->env), pause_ms = charge_reply(q, now_us), added_ms = 0;
 	struct writer w;
 
 	metric_time(&s->counts.requests[q->wire - kafka_apis], now_us - q->at_us);
@@ -533,7 +533,7 @@ static void reply(struct client *c, struct req *q)
 		c->home->table->complete(q);
 	if (pause_ms > 0 && c->state < CLIENT_ENDING) {
 		client_tell_throttled(q, pause_ms);
-		client_throttle(c, pause_ms);
+		added_ms = client_throttle(c, pause_ms);
 	}
 	if (q->answer == ANSWER_BY_CLOSING) {
 		client_turn(c, CLIENT_MUTE);
@@ -546,7 +546,7 @@ static void reply(struct client *c, struct req *q)
 		client_send(q, &w);
 		writer_fini(&w);
 	}
-	request_meter_note_response(q, now_us, pause_ms);
+	request_meter_note_response(q, now_us, added_ms);
 	req_free(q);
 }
 

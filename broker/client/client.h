@@ -125,8 +125,8 @@ void client_idle_stop(struct clients *);
 void client_note_owner(struct req *, struct shard *owner);
 /* Moves the client to client->move_to; nothing of it may be in flight. */
 void client_move(struct client *);
-/* It is not read, and nothing of it is started, for so long (client_throttle.c). */
-void client_throttle(struct client *, int64_t ms);
+/* Stops reading and starting its requests for so long.  Returns the time added to its pause. */
+int64_t client_throttle(struct client *, int64_t ms);
 void client_tell_throttled(struct req *, int64_t ms);
 void client_resume(struct client *); /* what kept it waiting is over */
 /* For client_move: the client has arrived at its new shard. */

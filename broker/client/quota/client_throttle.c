@@ -36,16 +36,18 @@ static void on_timer(void *arg)
 	client_resume(c);
 }
 
-void client_throttle(struct client *c, int64_t ms)
+int64_t client_throttle(struct client *c, int64_t ms)
 {
 	int64_t now_ms = env_mono_ms(c->home->shard->env);
+	int64_t added_ms = now_ms + ms - i64_max(c->throttled_until_ms, now_ms);
 
-	if (now_ms + ms <= c->throttled_until_ms)
-		return;
+	if (added_ms <= 0)
+		return 0;
 	if (c->throttled_until_ms)
 		timer_clear(c->home->shard->env, &c->throttle);
 	c->throttled_until_ms = now_ms + ms;
 	wait(c, now_ms);
+	return added_ms;
 }
 
 /* Every reply but a few has a place for it; the version decides whether it is sent. */

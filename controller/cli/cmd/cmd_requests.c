@@ -249,8 +249,9 @@ const struct cmd requests_commands[] = {
 	  "for the FOLLOWER or another node, THROTTLE by a quota, BEHIND earlier responses, and\n"
 	  "SEND. Intended waits, such as long polls, do not count. The partition is the one that\n"
 	  "finished last; it is empty if the topic is deleted or hidden by ACLs. CLOSED: the\n"
-	  "connection closed before the response had left. Exit code 4 if a broker is down or\n"
-	  "runs an older release. Needs the permission to describe the cluster.",
+	  "connection closed before the response had left. Exit code 4 if only some brokers\n"
+	  "are listed, because others are down or run an older release. Needs the permission to\n"
+	  "describe the cluster.",
 	  "weir requests slow --around 2026-03-01T03:12\n"
 	  "weir requests slow --since 1h --topic orders -o wide",
 	  .json = "SlowRequestList[time:str broker:int api:str client_id:str principal:str "
@@ -265,6 +266,7 @@ const struct cmd requests_commands[] = {
 		     { "broker", 0, "ID", "only requests to this broker" },
 		     { "topic", 0, "NAME", "only requests in which this topic finished last" },
 		     { "client-id", 0, "TEXT", "only client ids that contain this text" },
-		     { "limit", 0, "N", "at most this many requests (default: 20)" } } },
+		     { "limit", 0, "N",
+		       "the N slowest in total, also with --sort-by (default: 20)" } } },
 	{ 0 },
 };
