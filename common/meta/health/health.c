@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "common/meta/demotion.h"
 #include "common/meta/replica_dirs.h"
 #include "common/meta/restoring.h"
 
@@ -172,6 +173,36 @@ static void judge_directories(struct arena *mem, const struct image *im, struct 
 		health_find(h, f);
 }
 
+static void judge_hung_leaders(struct arena *mem, const struct image *im, struct health *h)
+{
+	struct finding f = { .check = "hung leaders",
+			     .grade = GRADE_CRITICAL,
+			     .is_of_brokers = true,
+			     .next = "events --type broker" };
+
+	if (!demotion_affects_cluster(im))
+		return;
+	for (int32_t i = 0; i < im->n_topics; i++) {
+		const struct image_topic *t = image_topic_at(im, i);
+
+		for (int32_t k = 0; k < t->n_partitions; k++) {
+			const struct image_partition *p = image_partition(t, k);
+			struct str sentence;
+
+			if (p->leader < 0 || demotion_of_replica(im, p, p->leader) != DEMOTION_HUNG)
+				continue;
+			sentence = arena_printf(mem,
+						"%.*s-%d waits for a hung disk of broker %d, and "
+						"no other replica can lead",
+						(int)t->name.n, t->name.at, k, p->leader);
+			finding_tell(mem, &f, sentence.at);
+			h->is_refusing = true;
+		}
+	}
+	if (f.n_told > 0)
+		health_find(h, f);
+}
+
 static void judge_conflicts(struct arena *mem, struct health *h)
 {
 	struct finding f = { .check = "conflicts",
@@ -294,6 +325,7 @@ void health_of_cluster(struct arena *mem, const struct health_facts *v, struct h
 	judge_brokers(mem, h);
 	judge_partitions(mem, h);
 	judge_directories(mem, v->image, h);
+	judge_hung_leaders(mem, v->image, h);
 	judge_conflicts(mem, h);
 	judge_restores(mem, v->image, h);
 	judge_past(mem, v, h);

@@ -19,7 +19,7 @@ struct finding {
 	const char *next;   /* a command that helps, without the program's name; or NULL */
 };
 
-#define FINDINGS_MAX 40
+#define FINDINGS_MAX 48
 struct health {
 	int32_t brokers, active, shutting_down;
 	struct image_ids fenced; /* as many as fit */

@@ -121,6 +121,9 @@ static void print_next(struct cli *cli, const struct view *v)
 		printf("    next: %s isr list --shrunk\n", cli->program);
 	else if (down->is_held)
 		printf("    next: %s brokers unfence %d\n", cli->program, down->id);
+	else if (down->hung_dirs)
+		printf("    next: check the hung disk of broker %d: %s cluster health\n", down->id,
+		       cli->program);
 	else if (remedy)
 		printf("    next: %s\n", remedy);
 	else if (down->is_fenced)
