@@ -48,6 +48,7 @@ struct process {
 	struct service service;
 	char absolute_dirs[BROKER_DIRS_MAX][PATH_MAX];
 	struct shard_closes closes[BROKER_SHARDS_MAX];
+	struct mail stop;
 	int n_signals;
 	bool has_failed;
 };
@@ -251,8 +252,16 @@ static bool is_ready(void *arg)
 	return shard_is_in_service(p->boot.broker.shards[0]);
 }
 
-/* The first signal asks politely and waits for the controller.  The second is a kill without the
- * name: it waits for nothing, and a start finds all that was written. */
+static void begin_stop(struct mail *m)
+{
+	struct process *p = CONTAINER_OF(m, struct process, stop);
+
+	if (!p->has_failed)
+		boot_stop(&p->boot, on_stopped, p);
+}
+
+/* On the watchdog, because shard 0 may hang in an append.  The first signal begins a controlled
+ * shutdown.  The second exits at once, and the next start recovers the logs. */
 static void on_signal(void *arg, int signo)
 {
 	struct process *p = arg;
@@ -264,8 +273,9 @@ static void on_signal(void *arg, int signo)
 	}
 	log_info("broker", "stopping: moving leaders away", F_I64("signal", signo));
 	service_stopping();
-	limit_stop(p, p->boot.conf.shutdown_timeout_ms); /* a shard may hang in an append */
-	boot_stop(&p->boot, on_stopped, p);
+	limit_stop(p, p->boot.conf.shutdown_timeout_ms);
+	p->stop.fn = begin_stop;
+	env_post(loops_env(p->loops, 0), &p->stop);
 }
 
 static void on_stopped(void *arg)

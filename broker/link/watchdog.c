@@ -12,6 +12,7 @@
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 #include "cluster/rpc.pb-c.h"
+#include "common/base/log.h"
 #include "common/env/secret_watch.h"
 #include "common/rpc/rpc.h"
 
@@ -20,6 +21,7 @@
 #define LATE_MAX_MS 100      /* the rest of a tick's delay is a pause of the process */
 #define ROUTINE_MS 1000      /* between reports and pings while nothing is suspect */
 #define BLOCKED_MS 500
+#define LOGGED_WAIT_MS 2000
 #define PENDING_MAX (64 << 10)
 
 struct watched_dir {
@@ -29,7 +31,7 @@ struct watched_dir {
 	struct job probe;
 	int64_t probe_us; /* the time of its submission, then its latency */
 	enum err probe_result;
-	bool is_stalled;
+	bool is_stalled, is_hang_logged;
 };
 struct watched_shard {
 	struct nudge ping;
@@ -46,7 +48,7 @@ struct watchdog {
 	struct peer_addr controller;
 	int64_t broker_epoch;
 	struct rpc *rpc; /* NULL: the next report dials */
-	bool is_up, is_rejecting;
+	bool is_up, is_rejecting, is_block_logged;
 	Weir__DiskVerdict verdict;
 	struct timer tick;
 	int64_t now_ms, tick_ms, reported_ms, redial_ms;
@@ -261,6 +263,29 @@ static void send_report(struct watchdog *w)
 
 /* ---- the actor ------------------------------------------------------------------------------- */
 
+static void log_stalls(struct watchdog *w)
+{
+	int64_t blocked_ms = find_blocked_ms(w);
+	bool is_blocked = blocked_ms >= LOGGED_WAIT_MS;
+
+	for (struct watched_dir *d = w->dirs; d < w->dirs + w->n_dirs; d++) {
+		int64_t hung_ms = disk_gauge_get_hung_ms(&d->gauge);
+		bool is_hung = hung_ms >= LOGGED_WAIT_MS;
+
+		if (is_hung && !d->is_hang_logged)
+			log_warn("files", "the disk does not respond: check the device",
+				 F_Z("dir", d->dir->path), F_I64("waited_ms", hung_ms));
+		else if (!is_hung && d->is_hang_logged)
+			log_info("files", "the disk responds again", F_Z("dir", d->dir->path));
+		d->is_hang_logged = is_hung;
+	}
+	if (is_blocked && !w->is_block_logged)
+		log_warn("broker", "a shard is blocked", F_I64("waited_ms", blocked_ms));
+	else if (!is_blocked && w->is_block_logged)
+		log_info("broker", "all shards run again");
+	w->is_block_logged = is_blocked;
+}
+
 static void on_tick(void *arg)
 {
 	struct watchdog *w = arg;
@@ -276,6 +301,7 @@ static void on_tick(void *arg)
 		send_report(w);
 		ping_shards(w);
 	}
+	log_stalls(w);
 	w->tick_ms = w->is_rejecting ? REJECTING_TICK_MS : TICK_MS;
 	timer_after_ms(w->env, &w->tick, w->tick_ms);
 }

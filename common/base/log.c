@@ -41,7 +41,6 @@ static struct {
 	_Atomic bool is_holding;
 	struct repeats repeats;
 } out = { .level = LOG_INFO };
-static _Thread_local bool is_muted;
 
 static void put_time(struct text *);
 static void put_field(struct text *, const struct log_field *);
@@ -73,11 +72,6 @@ enum log_level log_effective_level(int area)
 
 	return (enum log_level)(own ? own - 1
 				    : atomic_load_explicit(&out.level, memory_order_relaxed));
-}
-
-void log_mute_thread(void)
-{
-	is_muted = true;
 }
 
 void log_set_name(const char *node)
@@ -119,7 +113,7 @@ void log_write(enum log_level level, const char *sub, const char *msg, const str
 	for (int i = 0; i < n; i++)
 		put_field(&t, &f[i]);
 	keep(&t);
-	if ((int)level > shown || is_muted ||
+	if ((int)level > shown ||
 	    (!out.sink && level <= LOG_WARN && shown < LOG_DEBUG && !pass(&t, skip, msg)))
 		return;
 	line[t.n++] = '\n';

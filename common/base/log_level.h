@@ -30,5 +30,3 @@ void log_follow(struct str levels);
  * thread may call these two. */
 void log_override_level(int area, int level);
 enum log_level log_effective_level(int area);
-/* The calling thread's lines go to the ring only, so that it never waits for the log's disk. */
-void log_mute_thread(void);

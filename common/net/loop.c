@@ -10,7 +10,6 @@
  * Sleeping and waking is the mailbox's business (mailbox.h). */
 #include "common/net/internal.h"
 #include "common/base/log.h"
-#include "common/base/log_level.h"
 #include "common/env/files_posix.h"
 #include "common/net/resolver.h"
 #include <errno.h>
@@ -194,7 +193,7 @@ static void raise_file_limit(void)
 		log_warn("net", "cannot raise the limit of open files", F_I64("errno", errno));
 }
 
-/* A signalfd instead of handlers: a signal becomes an event of actor 0 like any other. */
+/* A signalfd instead of handlers: a signal becomes an event of an actor like any other. */
 static enum err watch_signals(struct loops *g)
 {
 	sigset_t set;
@@ -205,7 +204,7 @@ static enum err watch_signals(struct loops *g)
 	g->signal_fd = signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC);
 	if (g->signal_fd < 0)
 		return err_of_errno(errno);
-	struct loop *l = g->v[0];
+	struct loop *l = g->v[g->options.has_watchdog ? g->n - 1 : 0];
 	event_assign(&l->signal_event, l->base, g->signal_fd, EV_READ | EV_PERSIST, on_signal, l);
 	event_add(&l->signal_event, NULL);
 	return ERR_OK;
@@ -284,8 +283,6 @@ static void *thread_main(void *arg)
 	snprintf(name, sizeof(name), "actor-%d", l->env.id % 10000);
 	bool is_watchdog = l->env.id == l->group->options.n_actors;
 	pthread_setname_np(pthread_self(), is_watchdog ? "watchdog" : name);
-	if (is_watchdog)
-		log_mute_thread();
 	run(l);
 	return NULL;
 }

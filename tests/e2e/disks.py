@@ -5,6 +5,7 @@ import fcntl
 import glob
 import os
 import shutil
+import signal
 import struct
 import subprocess
 import sys
@@ -238,6 +239,53 @@ def a_leader_whose_writes_hang_sends_its_clients_away():
         wait_for(lambda: c.weir("topics", "list", "-b", c.brokers[1]["address"], check=False).returncode == 0, 60,
                  "broker 1 to accept clients")
         expect_eq(values(c, "t"), [b"before", b"during"], "records")
+
+
+@test
+def a_blocked_broker_reports_its_disk_and_obeys_sigterm():
+    require_tools("strace")
+    with Cluster(conf={"num.network.threads": 1, "controlled.shutdown.timeout.ms": 1000}) as c:
+        c.create("t", [[1, 2, 3]])
+        p = producer(c, message_timeout_ms=300000)
+        send_ok(p, "t", b"before")
+        c.bootstrap = c.brokers[2]["address"]
+        with tampered(c.nodes[1]["pid"], "pwritev", "delay_enter=600s"):
+            p.produce("t", b"during", partition=0)
+            for line in ("a shard is blocked", "the disk does not respond"):
+                wait_for(lambda line=line: line in c.log_text(1), 60, line)
+            wait_for(lambda: p.flush(0.1) == 0, 60, "another leader to acknowledge")
+            os.kill(c.nodes[1]["pid"], signal.SIGTERM)
+            wait_for(lambda: "the shutdown timed out" in c.log_text(1), 200, "the broker to give up")
+
+
+@test
+def health_names_a_leader_that_cannot_leave_its_hung_disk():
+    require_tools("strace")
+    with Cluster() as c:
+        c.create("single", [[1]])
+        c.bootstrap = c.brokers[2]["address"]
+        with tampered(c.nodes[1]["pid"], "fdatasync", "delay_enter=600s"):
+            send_ok(producer(c), "single", b"starts the probes")
+            wait_for(lambda: "single-0 waits for a hung disk" in c.weir("cluster", "health", check=False).stdout, 60, "the finding")
+            expect("writes blocked: yes" in c.weir("cluster", "health", check=False).stdout, "the verdict")
+
+
+@test
+def a_requested_compaction_waits_for_a_slow_transaction_index():
+    require_tools("strace")
+    with Cluster(1) as c:
+        c.create("t", [[1]], cleanup_policy="compact")
+        p = producer(c, transactional_id="writer")
+        p.init_transactions(60)
+        for end in (p.abort_transaction, p.commit_transaction, p.commit_transaction):
+            p.begin_transaction()
+            p.produce("t", b"value", b"key", partition=0)
+            expect_eq(p.flush(60), 0, "unsent records")
+            end(60)
+        wait_for(lambda: len(values(c, "t")) == 2, 30, "the last marker")
+        with tampered(c.nodes[1]["pid"], "/^rename", "delay_enter=300ms"):
+            result = c.json("topics", "compact", "t")["items"][0]
+        expect_eq((result["result"], result["records_gone"]), ("compacted", 2), "the result")
 
 
 @test
