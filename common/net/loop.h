@@ -17,13 +17,13 @@
 struct loops;
 struct loops_options {
 	int n_actors;
-	bool has_watchdog;        /* one more actor, the last: it gets the signals, and no clients */
+	bool has_watchdog;        /* one more actor, the last: it gets the signals, no clients */
 	int n_io_threads;         /* 0: the default, 4 */
 	uint64_t seed;            /* 0: from the kernel */
 	size_t bufs_keep_bytes;   /* per actor, bufpool_new; 0: the default, 32 MiB */
 	int64_t dial_timeout_ms;  /* 0: the default, 10 s */
 	int64_t frame_timeout_ms; /* a begun frame that makes no progress; 0: the default, 60 s */
-	void (*on_signal)(void *arg, int signo); /* SIGTERM, SIGINT; on actor 0 by default; or NULL */
+	void (*on_signal)(void *arg, int signo); /* SIGTERM, SIGINT; on actor 0 by default */
 	void *arg;
 };
 

@@ -17,6 +17,7 @@ from lib.cluster import Cluster, Skipped, expect, expect_eq, main, require_tools
 from lib.disk import Small, with_small_disk
 from lib.history import equal_replicas
 from lib.kafka_dump import check_with_kafka
+from lib.mirror import read_offsets
 
 
 def fill_by_producing(c, topic, n=400, size=50000):
@@ -282,7 +283,7 @@ def a_requested_compaction_waits_for_a_slow_transaction_index():
             p.produce("t", b"value", b"key", partition=0)
             expect_eq(p.flush(60), 0, "unsent records")
             end(60)
-        wait_for(lambda: len(values(c, "t")) == 2, 30, "the last marker")
+        wait_for(lambda: read_offsets(c, "t") == [6], 30, "the last marker")
         with tampered(c.nodes[1]["pid"], "/^rename", "delay_enter=300ms"):
             result = c.json("topics", "compact", "t")["items"][0]
         expect_eq((result["result"], result["records_gone"]), ("compacted", 2), "the result")
