@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """sick.py - hung, slow and busy disks, and a slow network: `make perf-sick`. Needs root.
 
-  neighbours  a quiet topic beside a writer, a cold reader, and as much pure CPU load (5 s each)
+  neighbours  a quiet topic beside a writer, a cold reader, and the floors of both (5 s each)
   hung        a stalled device, and a frozen file system (up to 20 s each)
   slow        a device with 100 ms per request (up to 20 s)
   calm        false alarms under full load, and with all disks slow (600 s each); only if named

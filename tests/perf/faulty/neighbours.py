@@ -1,4 +1,4 @@
-"""The story neighbours: a quiet topic beside a writer, a cold reader, and as much pure CPU load."""
+"""The story neighbours: a quiet topic beside a writer, a cold reader, and the floors of both."""
 import collections
 import contextlib
 import functools
@@ -102,6 +102,32 @@ def measure_beside(cluster, load, seconds):
         return measure_quiet_topic(cluster, seconds), wait_for_figures()
 
 
+def measure_beside_bare_io(cluster, action, bytes_per_s, seconds):
+    """A floor: other processes do the neighbour's I/O on each disk, and the brokers serve only the quiet topic."""
+    program = Path(__file__).with_name("bare_io.py")
+    with contextlib.ExitStack() as running:
+        children = [running.enter_context(subprocess.Popen([program, action, f"{disk.path}/bare", str(bytes_per_s),
+                                                            str(seconds + QUIET.warmup)])) for disk in cluster.disks.values()]
+        phase = measure_quiet_topic(cluster, seconds)
+    expect(not any(child.returncode for child in children), f"bare_io.py {action} has failed")
+    return phase
+
+
+def delay_disks(cluster):
+    return inject_fault(COLD_DELAY, *(disk for disk in cluster.disks.values() if disk.owner))
+
+
+def report_io_floors(report, cluster, rest, bytes_per_s, seconds):
+    """Each replica is written, but only the leader is read."""
+    floor = measure_beside_bare_io(cluster, "write", bytes_per_s, seconds)
+    report.add_row("writer: quiet p99 beside the same I/O of bare processes, ms", format_phase(floor, rest))
+    with delay_disks(cluster):
+        floor = measure_beside_bare_io(cluster, "read", bytes_per_s / len(NODES), seconds)
+    report.add_row("cold reader: quiet p99 beside the same I/O of bare processes, ms", format_phase(floor, rest))
+    for disk in cluster.disks.values():
+        os.unlink(f"{disk.path}/bare")
+
+
 def format_phase(phase, rest):
     return f"{format_number(phase.p99_ms)} ({phase.p99_ms / rest.p99_ms:.1f}x; {phase.cores:.1f} cores busy)"
 
@@ -140,9 +166,11 @@ def run_story(report, cluster, seconds):
 
     # At the writer's rate it never reaches the end of the logs, and so reads nothing twice.
     before = count_disk_reads(cluster)
-    with inject_fault(COLD_DELAY, *(disk for disk in cluster.disks.values() if disk.owner)):
+    with delay_disks(cluster):
         phase, reader = measure_beside(cluster, Load(mode="consume", batch_size=1 << 20, rate=rate), seconds)
     cold = count_disk_reads(cluster) - before
     report.add_row("cold reader: fetched; read from the disks, MB", f"{reader['total_bytes'] / 1e6:.0f}; {cold / 1e6:.0f}",
                    "mostly cold", cold > reader["total_bytes"] / 2 > 0)
     report_phase(report, cluster, "cold reader", phase, rest, seconds)
+    if cluster.name == WEIR:
+        report_io_floors(report, cluster, rest, rate * Load.record_size, seconds)
