@@ -2,6 +2,7 @@
 # disk.sh DELAYED_FILE ext4|xfs MEGABYTES - owns one file system on a delayed device in memory.
 # Prints its mount point, and then "ok" after each line of input: "delay MS", "freeze" or "heal".
 # The end of the input heals and removes the disk, so that happens even if the benchmark is killed.
+# MOUNT_OPTIONS has further options for mount, such as lazytime.
 set -eu
 PATH=$PATH:/usr/sbin:/sbin
 trap '' INT TERM HUP PIPE
@@ -40,7 +41,7 @@ ext4) mkfs.ext4 -q -E lazy_itable_init=0 "$top/image" ;;
 xfs) mkfs.xfs -q "$top/image" ;;
 esac >&2
 "$1" "$top/image" "$top/delay" "$top/device"
-mount -t "$2" -o loop "$top/device" "$top/disk"
+mount -t "$2" -o "loop,${MOUNT_OPTIONS:-defaults}" "$top/device" "$top/disk"
 echo "$top/disk"
 
 while read -r command ms; do
