@@ -2,6 +2,7 @@
 #include "broker/log/retention.h"
 #include "tests/lib/test.h"
 #include "broker/log/log.h"
+#include "broker/log/lookup.h"
 #include "tests/unit/log/logkit.h"
 
 /* What limits the partitions of a broker that may open 1024 files. */
