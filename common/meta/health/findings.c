@@ -9,6 +9,13 @@
 const struct node_check_info node_checks[NODE_CHECKS] = {
 	[CHECK_CERTIFICATES] = { "certificates", NULL, NULL },
 	[CHECK_SETTINGS] = { "settings", "no difference between brokers is known", NULL },
+	[CHECK_VERSIONS] = { "versions", NULL, NULL },
+	[CHECK_SECURITY] = { "security", NULL, NULL },
+	[CHECK_VOTERS] = { "voters", NULL, "quorum describe" },
+	[CHECK_WRITES] = { "writes", NULL, NULL },
+	[CHECK_SERVING] = { "serving", NULL, NULL },
+	[CHECK_COMMITS] = { "commits", NULL, NULL },
+	[CHECK_PEERS] = { "peers", NULL, "doctor" },
 	[CHECK_REGISTRATIONS] = { "registrations", "no node is being refused", NULL },
 	[CHECK_CONTROLLER_DISKS] = { "controller disks", NULL, "quorum describe" },
 	[CHECK_REACHABILITY] = { "reachability", NULL, NULL },
@@ -66,7 +73,7 @@ void findings_add(struct arena *mem, Weir__NodeFindings *all, enum node_check ch
 		return;
 	if (f->grade == GRADE_OK) /* a problem replaces the sentence that all is well */
 		f->n_details = 0;
-	f->grade = i32_max(f->grade, (int32_t)grade);
+	f->grade = (int32_t)grade_combine((enum grade)f->grade, grade);
 	f->count += grade != GRADE_OK;
 	if (f->n_details == FINDING_TOLD_MAX)
 		return;
@@ -84,7 +91,7 @@ void findings_merge_check(struct arena *mem, Weir__NodeFindings *all,
 	int32_t n = f ? (int32_t)size_min(f->n_details, FINDING_TOLD_MAX) : 0;
 	Weir__NodeFinding *to;
 
-	if (n == 0 || f->grade < GRADE_OK || f->grade > GRADE_CRITICAL)
+	if (n == 0 || f->grade < GRADE_OK || f->grade > GRADE_UNKNOWN)
 		return;
 	for (int32_t i = 0; i < n; i++)
 		findings_add(mem, all, check, (enum grade)f->grade, "%s", f->details[i]);

@@ -7,15 +7,20 @@
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/base/arena.h"
-
-/* Nagios' plugin codes, too. */
-enum grade { GRADE_OK, GRADE_WARNING, GRADE_CRITICAL, GRADE_UNKNOWN };
+#include "common/meta/health/grade.h"
 
 #define FINDING_TOLD_MAX 5 /* sentences for one check; further problems are only counted */
 
 enum node_check {
 	CHECK_CERTIFICATES,
 	CHECK_SETTINGS,
+	CHECK_VERSIONS,
+	CHECK_SECURITY,
+	CHECK_VOTERS,
+	CHECK_WRITES,  /* critical: produce requests fail or wait now */
+	CHECK_SERVING, /* critical: a leader does not serve its partition */
+	CHECK_COMMITS, /* critical: offset commits fail or wait now */
+	CHECK_PEERS,   /* connections between nodes, at their advertised addresses */
 	CHECK_REGISTRATIONS,
 	CHECK_CONTROLLER_DISKS,
 	CHECK_REACHABILITY,

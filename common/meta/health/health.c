@@ -11,8 +11,8 @@ void health_find(struct health *h, struct finding f)
 {
 	ASSERT(h->n < FINDINGS_MAX);
 	h->v[h->n++] = f;
-	if (!f.can_wait && f.grade > h->worst)
-		h->worst = f.grade;
+	if (!f.can_wait)
+		h->worst = grade_combine(h->worst, f.grade);
 }
 
 void finding_tell(struct arena *mem, struct finding *f, const char *sentence)
@@ -31,13 +31,6 @@ const char *health_verdict(const struct health *h)
 	       : h->worst == GRADE_WARNING ? "DEGRADED"
 	       : h->worst == GRADE_UNKNOWN ? "UNKNOWN"
 					   : "CRITICAL";
-}
-
-const char *grade_text(enum grade g)
-{
-	static const char *const words[] = { "ok", "warning", "critical", "unknown" };
-
-	return words[g];
 }
 
 /* ---- counting -------------------------------------------------------------------------------- */
@@ -295,7 +288,7 @@ void finding_add_reported(struct arena *mem, struct finding *f, const Weir__Node
 		finding_tell(mem, f, r->details[i]);
 	if (f->n_told >= FINDING_TOLD_MAX)
 		f->n_told += r->count - (int32_t)r->n_details;
-	f->grade = i32_max((int32_t)f->grade, r->grade);
+	f->grade = grade_combine(f->grade, (enum grade)r->grade);
 	f->can_wait = f->grade != GRADE_CRITICAL;
 	f->next = node_checks[check].next;
 }

@@ -19,7 +19,7 @@ struct finding {
 	const char *next;   /* a command that helps, without the program's name; or NULL */
 };
 
-#define FINDINGS_MAX 48
+#define FINDINGS_MAX 56
 struct health {
 	int32_t brokers, active, shutting_down;
 	struct image_ids fenced; /* as many as fit */
@@ -46,7 +46,6 @@ struct health_facts {
 void health_of_cluster(struct arena *, const struct health_facts *, struct health *);
 /* "HEALTHY", "DEGRADED", "CRITICAL"; "UNKNOWN" where only a part could be seen. */
 const char *health_verdict(const struct health *);
-const char *grade_text(enum grade); /* "ok", "warning", "critical", "unknown" */
 /* For the parts of the judgement. */
 void health_find(struct health *, struct finding);
 /* One more sentence of the same kind; those that have no place are counted. */

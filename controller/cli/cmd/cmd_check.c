@@ -13,7 +13,7 @@ static enum grade worst_of(const struct health *h)
 	enum grade worst = GRADE_OK;
 
 	for (int i = 0; i < h->n; i++)
-		worst = h->v[i].grade > worst ? h->v[i].grade : worst;
+		worst = grade_combine(worst, h->v[i].grade);
 	return worst;
 }
 
