@@ -5,14 +5,13 @@
 #include "common/meta/security/users.h"
 #include "common/web/json_write.h"
 #include "kafka/apis.h"
-#include "kafka/describe_acls.h"
 #include "kafka/describe_client_quotas.h"
 #include "kafka/describe_user_scram_credentials.h"
 
 struct access_list {
 	int key, version;
 	enum acl_op op; /* on the cluster; checked here too, for a refusal that names the remedy */
-	void (*put)(struct json *, const struct web_request *, const void *response);
+	void (*put)(struct json *, const void *response);
 	size_t error_at; /* of the response's error_code */
 };
 struct access_query {
@@ -27,7 +26,7 @@ static void fill_list(void *arg, struct writer *w)
 	struct json j = { .w = w };
 
 	json_object(&j, NULL);
-	q->list->put(&j, v, q->call->response);
+	q->list->put(&j, q->call->response);
 	json_close(&j);
 }
 
@@ -38,7 +37,7 @@ static void on_described(struct web_request *v)
 
 	if (q->call->response)
 		memcpy(&code, (const char *)q->call->response + q->list->error_at, sizeof(code));
-	if (code == KERR_NONE || code == KERR_SECURITY_DISABLED)
+	if (code == KERR_NONE)
 		http_reply_long(v->ask, JSON_TYPE, fill_list, v);
 	else
 		http_say(v->ask, 503, "%s", kerr_text(code));
@@ -55,11 +54,10 @@ static void describe_list(struct web_request *v, const struct access_list *list,
 	web_await_calls(v, on_described);
 }
 
-static void put_users(struct json *j, const struct web_request *v, const void *response)
+static void put_users(struct json *j, const void *response)
 {
 	const struct describe_user_scram_credentials_response *out = response;
 
-	(void)v;
 	json_array(j, "users");
 	for (int32_t i = 0; i < out->n_results; i++) {
 		const struct describe_user_scram_credentials_response_result *u = &out->results[i];
@@ -94,51 +92,44 @@ void access_get_users(struct web_request *v)
 	describe_list(v, &users, WEB_SCHEMA_NEW(v, describe_user_scram_credentials_request, 1));
 }
 
-static void put_acls(struct json *j, const struct web_request *v, const void *response)
+/* From the metadata, because DescribeAcls returns nothing until the ACLs are enforced. */
+static void fill_acls(void *arg, struct writer *w)
 {
-	const struct describe_acls_response *out = response;
+	const struct web_request *v = arg;
+	const struct meta_rows *acls = v->q->image->acls;
+	struct json j = { .w = w };
 
-	json_bool(j, "enforced",
+	json_object(&j, NULL);
+	json_bool(&j, "enforced",
 		  has_authorizer(v->q) && !v->shard->broker->conf->authz_report_only);
-	json_array(j, "acls");
-	for (int32_t i = 0; i < out->n_resources; i++) {
-		const struct describe_acls_response_resource *r = &out->resources[i];
+	json_array(&j, "acls");
+	for (int32_t i = 0; i < meta_rows_n(acls); i++) {
+		const struct acl *a = acl_at(acls, i);
 
-		for (int32_t k = 0; k < r->n_acls; k++) {
-			json_object(j, NULL);
-			json_str(j, "principal", r->acls[k].principal);
-			json_str(j, "host", r->acls[k].host);
-			json_bool(j, "allow", r->acls[k].permission_type == ACL_ALLOW);
-			json_str(j, "operation", str_of(acl_op_name(r->acls[k].operation)));
-			json_str(j, "type", str_of(acl_type_name(r->resource_type)));
-			json_str(j, "resource", r->resource_name);
-			json_bool(j, "prefixed", r->pattern_type == ACL_PREFIXED);
-			json_close(j);
-		}
+		json_object(&j, NULL);
+		json_str(&j, "principal", a->principal);
+		json_str(&j, "host", a->host);
+		json_bool(&j, "allow", a->permission == ACL_ALLOW);
+		json_str(&j, "operation", str_of(acl_op_name(a->op)));
+		json_str(&j, "type", str_of(acl_type_name(a->type)));
+		json_str(&j, "resource", a->resource);
+		json_bool(&j, "prefixed", a->pattern == ACL_PREFIXED);
+		json_close(&j);
 	}
-	json_close(j);
+	json_close(&j);
+	json_close(&j);
 }
 
 void access_get_acls(struct web_request *v)
 {
-	static const struct access_list acls = { .key = API_DESCRIBE_ACLS,
-						 .version = 3,
-						 .op = ACL_DESCRIBE,
-						 .put = put_acls,
-						 .error_at = offsetof(struct describe_acls_response,
-								      error_code) };
-	struct describe_acls_request *in = WEB_SCHEMA_NEW(v, describe_acls_request, 1);
-
-	in->resource_type_filter = in->pattern_type_filter = ACL_ANY;
-	in->operation = in->permission_type = ACL_ANY;
-	describe_list(v, &acls, in);
+	if (web_request_may(v, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER))
+		http_reply_long(v->ask, JSON_TYPE, fill_acls, v);
 }
 
-static void put_quotas(struct json *j, const struct web_request *v, const void *response)
+static void put_quotas(struct json *j, const void *response)
 {
 	const struct describe_client_quotas_response *out = response;
 
-	(void)v;
 	json_array(j, "quotas");
 	for (int32_t i = 0; i < out->n_entries; i++) {
 		const struct describe_client_quotas_response_entry *e = &out->entries[i];
