@@ -218,7 +218,7 @@ static int tell_delete(struct cli *cli)
 							      : KERR_NONE,
 				 v.image, &users);
 	view_fini(&v);
-	return code;
+	return code ? code : users.code;
 }
 
 int cmd_topics_delete(struct cli *cli)

@@ -6,6 +6,7 @@
 #include "common/meta/topic_names.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/listing_check.h"
+#include "controller/cli/client/visibility.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,21 +18,34 @@ struct reader_of_topic {
 	int32_t n_members;
 };
 
+static void note_gap(struct topic_users *u, int code, const char *users, const char *reason)
+{
+	fprintf(stderr, "unknown: there may be more %s: %s\n", users, reason);
+	u->code = code;
+}
+
 static void load_groups(struct cli *cli, const struct view *v, struct topic_users *u)
 {
 	struct group_listing all;
 
 	group_list(cli, v, &all);
 	u->groups = arena_must(&cli->mem, (size_t)(all.n + 1) * sizeof(*u->groups));
-	for (int i = 0; i < all.n; i++)
-		if (group_look(cli, v, cli_z(cli, all.v[i].said.group_id), true,
-			       &u->groups[u->n_groups]) == CLI_OK)
+	for (int i = 0; i < all.n; i++) {
+		int code = group_look(cli, v, cli_z(cli, all.v[i].said.group_id), true,
+				      &u->groups[u->n_groups]);
+
+		if (code == CLI_OK)
 			u->n_groups++;
+		else if (code != CLI_MISSING)
+			u->code = code;
+	}
 	if (all.missing)
-		fprintf(stderr, "warning: %s: there may be more readers\n", all.missing);
-	else if (u->n_groups < all.n)
-		fprintf(stderr,
-			"warning: not all groups could be read: there may be more readers\n");
+		note_gap(u, CLI_UNREACHABLE, "readers", all.missing);
+	else if (u->code)
+		note_gap(u, u->code, "readers", "not all groups could be read");
+	if (cli->unseen & VISIBILITY_CLUSTER)
+		note_gap(u, CLI_DENIED, "readers",
+			 "ACLs may hide groups; listing all of them needs describe on cluster");
 }
 
 void topic_users_load(struct cli *cli, const struct view *v, struct topic_users *u)
@@ -46,7 +60,11 @@ void topic_users_load(struct cli *cli, const struct view *v, struct topic_users 
 		u->txns = txns_describe_all(cli, 0, GROUP_ASK_MS);
 	while (listing_check_needs_retry(&check, &u->txns.parts));
 	if (check.missing)
-		fprintf(stderr, "warning: %s: more transactions may be open\n", check.missing);
+		note_gap(u, CLI_UNREACHABLE, "open transactions", check.missing);
+	if (v->controller->transactions_hidden_from)
+		note_gap(u, CLI_DENIED, "open transactions", "ACLs hide some transactional ids");
+	if (v->controller->id < 0)
+		note_gap(u, CLI_UNREACHABLE, "users", "no controller responds");
 }
 
 /* Offsets from `from` to the high watermark; -1: unknown. */

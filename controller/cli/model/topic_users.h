@@ -10,9 +10,10 @@ struct topic_users { /* of all topics; in cli->mem, and valid as long as the vie
 	struct group_look *groups;
 	int n_groups;
 	struct txn_listing txns;
+	int code; /* not CLI_OK: there may be more users */
 };
 
-/* For the topics that the command line names.  What cannot be read is a warning on stderr. */
+/* For the topics that the command line names.  Explains on stderr what cannot be read. */
 void topic_users_load(struct cli *, const struct view *, struct topic_users *);
 /* Prints the topic's records, readers and open transactions, one indented line each. */
 void topic_users_print(struct cli *, const struct topic_users *, const struct image_topic *);
