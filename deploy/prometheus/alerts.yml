@@ -29,13 +29,29 @@ groups:
         annotations:
           summary: "{{ $value }} log directories of {{ $labels.instance }} have failed"
           next: weir brokers logdirs
-      - alert: WeirNoController
-        expr: sum by (cluster) (kafka_controller_kafkacontroller_activecontrollercount) != 1
+      - alert: WeirNoController    # a controller that is down has no series, so `up` supplies the zero
+        expr: >-
+          (sum by (cluster) (kafka_controller_kafkacontroller_activecontrollercount)
+          or 0 * sum by (cluster) (up{job="weir"})) != 1
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} controllers are active; exactly one is needed to replace failed leaders"
           next: weir quorum describe
+      - alert: WeirRequestsFail
+        expr: max by (cluster, requests) (weir_health_service) == 2
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Some {{ $labels.requests }} fail or wait"
+          next: weir cluster health
+      - alert: WeirNotScraped
+        expr: absent(up{job="weir"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus has no target in the job weir, so no other alert can fire"
+          next: weir cluster health
       - alert: WeirRecordsMayBeLost
         expr: increase(kafka_controller_controllerstats_uncleanleaderelections_total[10m]) > 0
         labels: {severity: critical}
@@ -65,6 +81,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
           next: weir cluster health
+      - alert: WeirHealthUnknown
+        expr: max by (cluster) (weir_health) == 3
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The active controller lacks recent reports, so the health is unknown"
+          next: weir cluster health
+      - alert: WeirBrokerNotScraped
+        expr: >-
+          max by (cluster) (kafka_controller_kafkacontroller_activebrokercount)
+          - (sum by (cluster) (weir_build_info{role="broker"}) or 0 * sum by (cluster) (up{job="weir"})) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} running brokers are not scraped, so their alerts cannot fire"
+          next: weir brokers list
       - alert: WeirBrokerOutOfService
         expr: max by (cluster) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
         for: 5m
@@ -117,7 +149,7 @@ groups:
 
       # ---- clients wait ----
       - alert: WeirTransactionHangs
-        expr: max by (cluster) (weir_health_check{check="transactions"}) > 0
+        expr: max by (cluster) (weir_health_check{check="transactions"}) == 1
         for: 1m
         labels: {severity: warning}
         annotations:

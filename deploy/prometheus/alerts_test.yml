@@ -111,7 +111,7 @@ tests:
       - {series: 'kafka_controller_controllerstats_uncleanleaderelections_total{instance="c1"}', values: "0x3 1x20"}
       - {series: 'kafka_controller_kafkacontroller_fencedbrokercount{cluster="a", instance="c1"}', values: "1x23"}
       - {series: 'weir_controllers_silent{cluster="a", instance="c1"}', values: "1x23"}
-      - {series: 'up{job="weir", instance="b1"}', values: "1x3 0x20"}
+      - {series: 'up{job="weir", cluster="a", instance="b1"}', values: "1x3 0x20"}
       - {series: 'up{job="other", instance="b1"}', values: "0x23"}
     alert_rule_test:
       - {eval_time: 1m, alertname: WeirNoController}
@@ -132,7 +132,7 @@ tests:
       - eval_time: 4m
         alertname: WeirNodeDown
         exp_alerts:
-          - exp_labels: {severity: warning, job: weir, instance: b1}
+          - exp_labels: {severity: warning, job: weir, cluster: a, instance: b1}
             exp_annotations:
               summary: "b1 does not answer"
               next: weir cluster health
@@ -297,3 +297,57 @@ tests:
             exp_annotations:
               summary: "The mirror dr is up to 20m 0s behind its source"
               next: weir mirror describe dr
+
+  - name: series are absent
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weir", cluster="a", instance="c1"}', values: "1 0x8 stale"}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{cluster="a", instance="c1"}', values: "1 stale"}
+      - {series: 'kafka_controller_kafkacontroller_activebrokercount{cluster="b"}', values: "3x9"}
+      - {series: 'weir_build_info{cluster="b", role="broker"}', values: "1x9"}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: WeirNotScraped}
+      - eval_time: 3m
+        alertname: WeirNoController
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: a}
+            exp_annotations:
+              summary: "0 controllers are active; exactly one is needed to replace failed leaders"
+              next: weir quorum describe
+      - eval_time: 6m
+        alertname: WeirBrokerNotScraped
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: b}
+            exp_annotations:
+              summary: "2 running brokers are not scraped, so their alerts cannot fire"
+              next: weir brokers list
+      - eval_time: 14m
+        alertname: WeirNotScraped
+        exp_alerts:
+          - exp_labels: {severity: critical, job: weir}
+            exp_annotations:
+              summary: "Prometheus has no target in the job weir, so no other alert can fire"
+              next: weir cluster health
+
+  - name: failed and unknown differ
+    interval: 1m
+    input_series:
+      - {series: 'weir_health_service{cluster="a", requests="commits"}', values: "2x5"}
+      - {series: 'weir_health{cluster="a"}', values: "2x5"}
+      - {series: 'weir_health_service{cluster="b", requests="commits"}', values: "3x5"}
+      - {series: 'weir_health{cluster="b"}', values: "3x5"}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: WeirRequestsFail
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: a, requests: commits}
+            exp_annotations:
+              summary: "Some commits fail or wait"
+              next: weir cluster health
+      - eval_time: 3m
+        alertname: WeirHealthUnknown
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: b}
+            exp_annotations:
+              summary: "The active controller lacks recent reports, so the health is unknown"
+              next: weir cluster health
