@@ -101,7 +101,7 @@ static struct advice advise_partitions(const struct survey *s, struct arena *mem
 					    "replicas are in sync.",
 					    c->under_min, c->partitions),
 					"topics find --under-min-isr" };
-	if (s->health.worst == GRADE_CRITICAL)
+	if (s->health.worst == GRADE_CRITICAL || s->health.services[SERVICE_WRITES] != GRADE_OK)
 		return (struct advice){ 0 };
 	if (s->first_out >= 0)
 		return (struct advice){ SAY("Broker %d is out of service; %d of %d partitions have "
@@ -145,12 +145,17 @@ static void put_verdict(struct json *j, const struct survey *s, struct arena *me
 	json_str(j, "verdict", str_of(health_verdict(h)));
 	json_str(j, "says", str_of(a.says));
 	json_str(j, "next", str_of(a.next ? SAY("weir %s", a.next) : NULL));
+	for (int i = 0; i < SERVICES; i++)
+		json_str(j, health_service_names[i], str_of(health_format_outcome(h->services[i])));
+	json_str(j, "hosts", str_of(h->tolerance.detail));
 	json_array(j, "checks");
 	for (int i = 0; i < h->n; i++) {
 		json_object(j, NULL);
 		json_str(j, "check", str_of(h->v[i].check));
 		json_str(j, "grade", str_of(grade_text(h->v[i].grade)));
 		json_str(j, "detail", str_of(h->v[i].detail));
+		json_str(j, "source", str_of(h->evidence[h->v[i].source].source));
+		json_i64(j, "age_ms", h->evidence[h->v[i].source].age_ms);
 		json_close(j);
 	}
 	json_close(j);

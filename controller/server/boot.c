@@ -11,6 +11,7 @@
 #include "controller/server/http.h"
 
 static enum err open_tls(struct controller_boot *, char *why, size_t cap);
+static void close_tls(const struct controller_boot *);
 static enum err adopt_cluster(void *boot, struct str cluster_id);
 
 enum err controller_start(struct controller_boot *p, struct env *env, struct resolved *r,
@@ -47,7 +48,8 @@ enum err controller_start(struct controller_boot *p, struct env *env, struct res
 		env->peers->tls->listen(p->listener, p->tls);
 	if (env->peers->listen_for_peers)
 		env->peers->listen_for_peers(p->listener);
-	if ((e = controller_http_start(p->node, &r->http, &p->site, why, cap)) != ERR_OK)
+	if ((e = controller_http_start(p->node, &r->http, p->http_tls, &p->site, why, cap)) !=
+	    ERR_OK)
 		return e;
 	p->secret_watch = secret_watch_start(env, &p->node->secret);
 	node_start(p->node); /* only now: an append on its way could not be called back */
@@ -65,8 +67,7 @@ enum err controller_check(struct env *env, struct resolved *r, char *why, size_t
 		secret_open(env, r->node.secret_file, r->node.secret_required, &secret, why, cap);
 
 	e = e ? e : open_tls(&p, why, cap);
-	if (p.tls)
-		env->peers->tls->close(p.tls);
+	close_tls(&p);
 	return e;
 }
 
@@ -76,6 +77,10 @@ static enum err open_tls(struct controller_boot *p, char *why, size_t cap)
 	struct env *env = p->env;
 	enum err e;
 
+	if (p->resolved->has_http_tls &&
+	    (e = env->peers->tls->open(env, "controller.http.listener", &p->resolved->http_tls,
+				       &p->http_tls, why, cap)))
+		return e;
 	if (!p->resolved->has_tls)
 		return ERR_OK;
 	p->resolved->tls.connects_to_nodes = true;
@@ -83,6 +88,14 @@ static enum err open_tls(struct controller_boot *p, char *why, size_t cap)
 				  cap);
 	env->to_controllers = p->tls;
 	return e;
+}
+
+static void close_tls(const struct controller_boot *p)
+{
+	if (p->tls)
+		p->env->peers->tls->close(p->tls);
+	if (p->http_tls)
+		p->env->peers->tls->close(p->http_tls);
 }
 
 static enum err adopt_cluster(void *boot, struct str cluster_id)
@@ -115,7 +128,6 @@ void controller_free(struct controller_boot *p)
 	controller_http_free(p->site);
 	secret_watch_free(p->secret_watch);
 	node_free(p->node);
-	if (p->tls)
-		p->env->peers->tls->close(p->tls);
+	close_tls(p);
 	meta_dir_close(&p->dir);
 }

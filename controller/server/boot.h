@@ -13,7 +13,7 @@ struct controller_boot {
 	struct secret_watch *secret_watch;
 	struct listener *listener;
 	struct controller_http *site;               /* NULL: no controller.http.listener */
-	struct tls_context *tls;         /* NULL: in the clear */
+	struct tls_context *tls, *http_tls; /* NULL: in the clear */
 };
 
 /* The files that the options name: can a controller start with them?  It leaves nothing behind. */

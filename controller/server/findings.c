@@ -8,6 +8,7 @@
 #include "common/meta/health/settings.h"
 #include "controller/server/balancer/balancer.h"
 #include "controller/server/disk_status.h"
+#include "controller/server/intent.h"
 #include "controller/server/link.h"
 #include "controller/server/quorum/quorum_disk.h"
 #include "controller/server/unreachable.h"
@@ -38,6 +39,8 @@ void controller_check_self(void *node, struct arena *mem, Weir__NodeFindings *al
 
 	check_certificates(n, mem, all);
 	quorum_check_disk(n->quorum, mem, all);
+	if (!n->is_active && quorum_is_current(n->quorum))
+		intent_check_self(n, mem, all);
 	/* The leader reports a foreign controller for all; the others would only repeat it. */
 	if (quorum_leads(n->quorum) || quorum_leader(n->quorum) < 0)
 		quorum_check_clusters(n->quorum, mem, all);
@@ -95,6 +98,8 @@ static void check_settings(struct node *n, struct arena *mem, Weir__NodeFindings
 			of[i] = weir__settings__unpack(&allocator, l->settings.n, l->settings.at);
 	}
 	settings_compare(mem, im, of, all);
+	if (n->is_active)
+		intent_check_cluster(n, of, mem, all);
 }
 
 Weir__NodeFindings *controller_collect_findings(struct node *n, struct arena *mem)

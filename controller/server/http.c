@@ -30,7 +30,7 @@ struct controller_http {
 
 static void asked(void *site, struct http_ask *);
 
-enum err controller_http_start(struct node *n, const struct peer_addr *at,
+enum err controller_http_start(struct node *n, const struct peer_addr *at, struct tls_context *tls,
 			       struct controller_http **out, char *why, size_t cap)
 {
 	struct controller_http *s = mem_alloc(sizeof(*s));
@@ -44,6 +44,8 @@ enum err controller_http_start(struct node *n, const struct peer_addr *at,
 		mem_free(s);
 		return e;
 	}
+	if (tls)
+		http_secure(s->port, tls);
 	s->older = s->old =
 		(struct sample){ .at_ms = env_mono_ms(n->env), .offset = mlog_end(n->log) };
 	loop_watch_start(&s->watch, n->env);
@@ -143,13 +145,23 @@ static void put_health(struct writer *w, struct node *n)
 	put_cluster(w, n, &h.parts);
 	put_clocks(w, m.controller->clocks);
 	prom_one(w, "weir_health", "gauge",
-		 "As weir cluster health: 0 healthy, 1 degraded, 2 critical.", h.worst);
+		 "As weir cluster health: 0 healthy, 1 degraded, 2 critical, 3 unknown.", h.worst);
 	prom_family(w, "weir_health_check", "gauge",
-		    "As weir cluster check: 0 ok, 1 warning, 2 critical.");
+		    "As weir cluster check: 0 ok, 1 warning, 2 critical, 3 unknown.");
 	for (int i = 0; i < h.n; i++)
 		prom_sample(w, "weir_health_check",
 			    PROM_LABELS({ .name = "check", .text = str_of(h.v[i].check) }),
 			    h.v[i].grade);
+	prom_family(w, "weir_health_service", "gauge",
+		    "Whether writes, reads and commits work: 0 ok, 2 failed, 3 unknown.");
+	for (int i = 0; i < SERVICES; i++)
+		prom_sample(w, "weir_health_service",
+			    PROM_LABELS({ .name = "requests",
+					  .text = str_of(health_service_names[i]) }),
+			    h.services[i]);
+	prom_one(w, "weir_tolerated_host_failures", "gauge",
+		 "Hosts that can fail while acks=all writes continue; -1: unknown.",
+		 h.tolerance.hosts);
 	arena_reset(&n->scratch);
 }
 

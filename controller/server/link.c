@@ -112,7 +112,7 @@ void link_bind(struct node *n, struct session *s, int32_t broker, int64_t epoch)
 	l->epoch = epoch;
 	l->session = s;
 	l->is_streaming = false;
-	l->applied = 0;
+	l->applied = l->heartbeat_us = 0;
 	s->link = l;
 	link_contact(l);
 	timer_after_ms(n->env, &l->silence, n->options->session_timeout_ms);
@@ -262,6 +262,7 @@ void link_heartbeat(struct session *s, const Weir__Heartbeat *m)
 		return;
 	}
 	link_contact(l);
+	l->heartbeat_us = l->contact_us;
 	suspects_beat(l, m);
 	clocks_note_broker(s->node, &l->clock, m);
 	l->applied = i64_max(l->applied, m->metadata_offset);

@@ -25,6 +25,7 @@ struct link {
 	bool is_streaming;                       /* the registration is committed and answered */
 	int64_t sent, applied;                   /* offsets: the next record to send, to apply */
 	int64_t contact_us;
+	int64_t heartbeat_us;                    /* the last one of this session; 0: none */
 	struct peer_clock clock;
 	struct last_condition condition;              /* as its last heartbeat said */
 	struct last_condition settings;          /* of its registration */

@@ -45,6 +45,7 @@ struct node_options {
 	int64_t rebalance_interval_ms, unclean_interval_ms;
 	struct str secret_file;                  /* empty: none */
 	bool secret_required;
+	bool requires_certificate;               /* the listener, of its clients */
 	bool has_sasl;                           /* the listener; its secret is then required */
 	struct secret sasl_secret;               /* listener_sasl.h; no lines: none */
 	struct str admin_file;                   /* first_user.h; empty: none */

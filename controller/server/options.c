@@ -65,6 +65,10 @@ static const struct conf_row own[] = {
 	STRING("controller.http.listener", "admin.listeners", http_listener, "",
 	       "host:port of the HTTP listener: /console, /metrics, /livez, /readyz and /v1/...; "
 	       ":port listens on every address, empty disables it."),
+	STRING("controller.http.tls.listener.name", NULL, http_tls_name, "",
+	       "Turns on HTTPS for controller.http.listener, with the ssl.* options of this "
+	       "listener "
+	       "name: the controller's own, or any other; empty means plain HTTP."),
 	PATHS("metadata.log.dir", NULL, metadata_dir, "", "Directory of the metadata log."),
 	PATHS("log.dirs", "log.dir", log_dirs, "",
 	      "Without metadata.log.dir, the metadata log is kept in weir-controller under the "
@@ -253,6 +257,23 @@ enum err options_resolve(struct options *o, struct resolved *out, char *why, siz
 	return find_servers(o, out, why, cap);
 }
 
+static enum err find_http_tls(const struct options *o, struct resolved *out, char *why, size_t cap)
+{
+	struct options scoped = *o;
+	const char *lack;
+
+	out->has_http_tls = o->http_listener.n > 0 && o->http_tls_name.n > 0;
+	if (!out->has_http_tls)
+		return ERR_OK;
+	conf_scoped(o->store, o->http_tls_name, &scoped);
+	out->http_tls = scoped.tls;
+	lack = tls_conf_lack(&out->http_tls);
+	if (lack)
+		(void)snprintf(why, cap, "controller.http.tls.listener.name: listener %.*s %s",
+			       (int)o->http_tls_name.n, o->http_tls_name.at, lack);
+	return lack ? ERR_INVALID : ERR_OK;
+}
+
 static enum err find_http(const struct options *o, struct resolved *out, char *why, size_t cap)
 {
 	const char *wrong =
@@ -263,7 +284,7 @@ static enum err find_http(const struct options *o, struct resolved *out, char *w
 	if (wrong)
 		(void)snprintf(why, cap, "controller.http.listener '%.*s' %s",
 			       (int)o->http_listener.n, o->http_listener.at, wrong);
-	return wrong ? ERR_INVALID : ERR_OK;
+	return wrong ? ERR_INVALID : find_http_tls(o, out, why, cap);
 }
 
 static bool is_any_host(const char *host)
@@ -406,6 +427,7 @@ static const char *take_tls(const struct options *o, struct str name, struct res
 		of_listener.tls.client_auth = TLS_AUTH_NONE;
 	conf_scoped(o->store, name, &of_listener);
 	out->tls = of_listener.tls;
+	out->node.requires_certificate = out->tls.client_auth == TLS_AUTH_REQUIRED;
 	return tls_conf_lack(&out->tls);
 }
 

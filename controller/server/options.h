@@ -10,7 +10,7 @@ struct options {
 	int32_t node_id;
 	struct str listeners, security_map, controller_names, quorum_voters, quorum_servers;
 	struct str metadata_dir, log_dirs, cluster_id, log_level, secret_file, admin_file;
-	struct str http_listener;
+	struct str http_listener, http_tls_name;
 	int64_t session_timeout_ms, disconnect_grace_ms, stall_max_ms, election_ms;
 	int64_t rebalance_interval_s, unclean_interval_ms, snapshot_bytes, clock_tolerance_ms;
 	bool rebalance_enable, delete_topic_enable, secret_required;
@@ -34,8 +34,8 @@ void options_print(const struct options *);
 /* What the node runs on; text lives in the options and in the buffers of out. */
 struct resolved {
 	struct peer_addr listen, http; /* http.port -1: none */
-	struct tls_conf tls;
-	bool has_tls;
+	struct tls_conf tls, http_tls;
+	bool has_tls, has_http_tls;
 	struct str listener_name;
 	char dir[2048];
 	struct node_options node;

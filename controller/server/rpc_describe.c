@@ -10,6 +10,7 @@
 
 /* One answer's share of the log; the CLI asks again from where it ended. */
 #define LOG_BYTES_MAX (4 << 20)
+#define REPORT_LATE_MS 3000 /* after the heartbeat was due */
 #define LOG_COUNT_MAX 10000
 /* The state's share of an answer; of one to older readers, who know no pieces; and how long a
  * reader may take from one piece to the next. */
@@ -129,6 +130,11 @@ static void describe_broker(struct node *n, const struct image_broker *b, Weir__
 	out->last_contact_ms = (env_mono_us(n->env) - l->contact_us) / 1000;
 	out->metadata_offset = l->applied;
 	out->condition = condition_read(&l->condition, &n->scratch);
+	out->has_report_age_ms = l->heartbeat_us > 0;
+	out->report_age_ms = (env_mono_us(n->env) - l->heartbeat_us) / 1000;
+	out->has_is_report_late = true;
+	out->is_report_late = !out->has_report_age_ms ||
+			      out->report_age_ms > l->suspect.beat_us / 1000 + REPORT_LATE_MS;
 }
 
 /* From what is in memory; older records are in the snapshot only (log->start says

@@ -18,7 +18,7 @@ from lib.web import CONF, CONTROLLER_CONF, get, get_json
 from metrics import metrics, parse
 
 CONTROLLER = 101
-GRADES = ("ok", "warning", "critical")
+GRADES = ("ok", "warning", "critical", "unknown")
 PAGE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../deploy/docs/health.md")
 SMALL = {"offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 2}
 

@@ -2,6 +2,7 @@
 #include "broker/shard/tasks/settings.h"
 
 #include "common/base/text.h"
+#include "common/base/version.h"
 #include "common/crypto/crypto.h"
 #include "common/meta/health/settings.h"
 
@@ -106,6 +107,7 @@ Weir__Settings *settings_describe(const struct broker *broker, struct arena *mem
 
 	weir__settings__init(b.all);
 	b.all->items = arena_must(mem, SETTINGS_MAX * sizeof(*b.all->items));
+	b.all->version = (char *)(uintptr_t)WEIR_VERSION;
 	add_authorization(&b, c);
 	add_digest(&b, "delegation.token.secret.key", c->delegation_secret, '\0');
 	for (int32_t i = 0; i < c->n_listeners; i++)

@@ -20,6 +20,16 @@ void census_add(struct census *c, const struct image_partition *p, int32_t min_i
 	c->not_preferred += !census_is_preferred(p);
 }
 
+struct census census_count_topic(const struct image *im, struct str name)
+{
+	const struct image_topic *t = image_topic_named(im, name);
+	struct census c = { 0 };
+
+	for (int32_t i = 0; t && i < t->n_partitions; i++)
+		census_add(&c, image_partition(t, i), census_min_isr(im, t));
+	return c;
+}
+
 /* The three places where records have it, as topic_conf_of reads them; what a broker's file says
  * has no effect.  Without any of them it is Kafka's default. */
 int32_t census_min_isr(const struct image *im, const struct image_topic *t)

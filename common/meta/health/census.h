@@ -9,6 +9,7 @@ struct census {
 };
 /* min_isr: the topic's.  One with fewer replicas than that needs all of them, as for its leader. */
 void census_add(struct census *, const struct image_partition *, int32_t min_isr);
+struct census census_count_topic(const struct image *, struct str name); /* zeros if it is absent */
 /* min.insync.replicas in force for the topic, as the cluster's records say it. */
 int32_t census_min_isr(const struct image *, const struct image_topic *);
 bool census_is_preferred(const struct image_partition *); /* led by the first of its replicas */

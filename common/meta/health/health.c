@@ -9,7 +9,12 @@
 
 void health_find(struct health *h, struct finding f)
 {
+	const char *gap = h->evidence[f.source].gap;
+
 	ASSERT(h->n < FINDINGS_MAX);
+	if (f.grade == GRADE_OK && gap)
+		f = (struct finding){ f.check, gap, GRADE_UNKNOWN, f.source,
+				      .can_wait = f.can_wait };
 	h->v[h->n++] = f;
 	if (!f.can_wait)
 		h->worst = grade_combine(h->worst, f.grade);
@@ -35,13 +40,39 @@ const char *health_verdict(const struct health *h)
 
 /* ---- counting -------------------------------------------------------------------------------- */
 
+static void gather_evidence(struct arena *mem, const struct health_facts *v, struct health *h)
+{
+	const struct image *im = v->image;
+	struct evidence *coordinators = &h->evidence[SOURCE_COORDINATORS];
+
+	h->evidence[SOURCE_CONTROLLER] = evidence_assess_controller(mem, v);
+	h->evidence[SOURCE_BROKERS] = *coordinators = evidence_assess_brokers(mem, v, -1);
+	coordinators->source = "coordinators";
+	if (!coordinators->gap && (census_count_topic(im, STR("__consumer_offsets")).offline ||
+				   census_count_topic(im, STR("__transaction_state")).offline))
+		coordinators->gap = "a coordinator's partition has no leader";
+	h->conditions = arena_must(mem, ((size_t)im->n_brokers + 1) * sizeof(*h->conditions));
+	for (int32_t i = 0; i < im->n_brokers; i++) {
+		const Weir__BrokerState *s =
+			evidence_find_report(v->controller, im->brokers[i]->id);
+
+		if (s && s->condition)
+			h->conditions[i] = s->condition;
+		else
+			h->conditions[i] = v->ask ? v->ask(v->arg, im->brokers[i]) : NULL;
+	}
+}
+
 static void count(const struct health_facts *v, struct health *h)
 {
 	for (int32_t i = 0; i < v->image->n_brokers; i++) {
 		const struct image_broker *b = v->image->brokers[i];
+		bool is_alive = h->conditions[i] || evidence_find_report(v->controller, b->id);
 
 		h->brokers++;
-		h->active += image_broker_active(v->image, b->id);
+		h->active += is_alive && image_broker_active(v->image, b->id);
+		if (!is_alive && !b->is_fenced && h->unconfirmed.n < IMAGE_REPLICAS_MAX)
+			h->unconfirmed.v[h->unconfirmed.n++] = b->id;
 		h->shutting_down += !b->is_fenced && b->in_controlled_shutdown;
 		if (b->is_fenced && h->fenced.n < IMAGE_REPLICAS_MAX)
 			h->fenced.v[h->fenced.n++] = b->id;
@@ -84,11 +115,16 @@ static void judge_controllers(struct arena *mem, const struct health_facts *v, s
 static void judge_brokers(struct arena *mem, struct health *h)
 {
 	struct finding f = { .check = "brokers",
-			     .grade = h->active == 0           ? GRADE_CRITICAL
+			     .source = SOURCE_BROKERS,
+			     .grade = h->unconfirmed.n > 0     ? GRADE_UNKNOWN
+				      : h->active == 0         ? GRADE_CRITICAL
 				      : h->active < h->brokers ? GRADE_WARNING
 							       : GRADE_OK };
 	struct str up = arena_printf(mem, "%d of %d up", h->active, h->brokers);
 
+	if (h->unconfirmed.n > 0)
+		up = arena_printf(mem, "%s, no recent report: %s", up.at,
+				  census_ids_text(mem, h->unconfirmed.v, h->unconfirmed.n));
 	f.detail = h->fenced.n ? arena_printf(mem, "%s, fenced: %s", up.at,
 					      census_ids_text(mem, h->fenced.v, h->fenced.n))
 					 .at
@@ -255,6 +291,24 @@ static void judge_past(struct arena *mem, const struct health_facts *v, struct h
 
 /* ---- findings that nodes report -------------------------------------------------------------- */
 
+/* An early result: a rolling upgrade passes through this state, and waits for HEALTHY. */
+static void report_unobserved(struct arena *mem, const struct health_facts *v,
+			      Weir__NodeFindings *all)
+{
+	for (int32_t i = 0; i < v->image->n_brokers; i++) {
+		const struct image_broker *b = v->image->brokers[i];
+		const Weir__BrokerState *s = evidence_find_report(v->controller, b->id);
+
+		if (!s || b->is_fenced || v->hidden)
+			continue;
+		for (enum node_check check = CHECK_WRITES; check <= CHECK_COMMITS; check++)
+			if (!s->condition || !findings_get(s->condition->findings, check))
+				findings_add(mem, all, check, GRADE_UNKNOWN,
+					     "broker %d does not report on %s: upgrade it", b->id,
+					     node_checks[check].name);
+	}
+}
+
 static const Weir__NodeFindings *collect_reported(struct arena *mem, const struct health_facts *v)
 {
 	Weir__NodeFindings *all = findings_new(mem);
@@ -264,12 +318,13 @@ static const Weir__NodeFindings *collect_reported(struct arena *mem, const struc
 	for (size_t i = 0; i < v->controller->n_brokers; i++) {
 		const Weir__BrokerState *b = v->controller->brokers[i];
 
-		if (!b->connected || !b->condition)
+		if (!b->connected || b->is_report_late || !b->condition)
 			continue;
 		findings_merge(mem, all, b->condition->findings);
 		if (!v->clients)
 			findings_merge(mem, all, b->condition->client_findings);
 	}
+	report_unobserved(mem, v, all);
 	return all;
 }
 
@@ -289,8 +344,18 @@ void finding_add_reported(struct arena *mem, struct finding *f, const Weir__Node
 	if (f->n_told >= FINDING_TOLD_MAX)
 		f->n_told += r->count - (int32_t)r->n_details;
 	f->grade = grade_combine(f->grade, (enum grade)r->grade);
-	f->can_wait = f->grade != GRADE_CRITICAL;
+	/* Brokers that cannot connect to each other cannot replicate. */
+	f->can_wait =
+		f->grade != GRADE_CRITICAL && !(check == CHECK_PEERS && f->grade == GRADE_WARNING);
 	f->next = node_checks[check].next;
+}
+
+static enum health_source get_source(enum node_check check)
+{
+	if (check == CHECK_VOTERS || check == CHECK_REGISTRATIONS ||
+	    check == CHECK_CONTROLLER_DISKS || check == CHECK_BALANCE)
+		return SOURCE_CONTROLLER;
+	return check >= CHECK_GROUPS ? SOURCE_COORDINATORS : SOURCE_BROKERS;
 }
 
 static void judge_reported(struct arena *mem, const Weir__NodeFindings *all, struct health *h)
@@ -298,6 +363,7 @@ static void judge_reported(struct arena *mem, const Weir__NodeFindings *all, str
 	for (enum node_check check = CHECK_SETTINGS; check < NODE_CHECKS; check++) {
 		struct finding f = { .check = node_checks[check].name,
 				     .detail = node_checks[check].ok,
+				     .source = get_source(check),
 				     .can_wait = true,
 				     .is_of_brokers = check < CHECK_GROUPS,
 				     .is_of_clients = check >= CHECK_GROUPS };
@@ -308,11 +374,22 @@ static void judge_reported(struct arena *mem, const Weir__NodeFindings *all, str
 	}
 }
 
+static struct tolerance judge_hosts(struct arena *mem, const struct health_facts *v,
+				    const struct health *h)
+{
+	const char *gap = h->evidence[SOURCE_BROKERS].gap;
+
+	if (gap)
+		return (struct tolerance){ -1, "unknown how many can fail" };
+	return tolerance_compute(mem, v->image, v->controller);
+}
+
 void health_of_cluster(struct arena *mem, const struct health_facts *v, struct health *h)
 {
 	const Weir__NodeFindings *reported = collect_reported(mem, v);
 
 	*h = (struct health){ 0 };
+	gather_evidence(mem, v, h);
 	count(v, h);
 	judge_controllers(mem, v, h);
 	judge_brokers(mem, h);
@@ -324,5 +401,9 @@ void health_of_cluster(struct arena *mem, const struct health_facts *v, struct h
 	judge_past(mem, v, h);
 	health_of_brokers(mem, v, reported, h);
 	judge_reported(mem, reported, h);
+	if (v->hidden)
+		health_find(h, (struct finding){ "rights", v->hidden, .grade = GRADE_UNKNOWN });
+	health_judge_services(v->image, h);
+	h->tolerance = judge_hosts(mem, v, h);
 	h->is_well = h->worst == GRADE_OK;
 }

@@ -18,7 +18,7 @@ struct survey {
 	int64_t full_in_ms; /* the disk that is full first; DISK_FULL_SOON_MS: none before */
 	int32_t full_broker;
 	const char *full_path;
-	bool is_full;
+	bool is_full, is_rejecting;
 	struct finding disks, doors, compaction, rot;
 	struct finding certificates; /* no detail: nobody has one */
 };
@@ -104,6 +104,7 @@ static void look_at_doors(struct survey *s, int32_t broker, const Weir__BrokerCo
 			tell_near(s, broker, c);
 		return;
 	}
+	s->is_rejecting = true;
 	if (is_out || s->doors.grade == GRADE_OK)
 		s->doors.grade = is_out ? GRADE_CRITICAL : GRADE_WARNING;
 	finding_tell(mem, &s->doors,
@@ -185,19 +186,8 @@ static void look_at_certificate(struct survey *s, int32_t broker, const Weir__Br
 			     .at);
 }
 
-static const Weir__BrokerCondition *condition_of(const struct health_facts *v,
-						 const struct image_broker *b)
-{
-	for (size_t i = 0; i < v->controller->n_brokers; i++) {
-		const Weir__BrokerState *s = v->controller->brokers[i];
-
-		if (s->id == b->id && s->condition)
-			return s->connected ? s->condition : NULL;
-	}
-	return v->ask ? v->ask(v->arg, b) : NULL;
-}
-
-static void survey(struct arena *mem, const struct health_facts *v, struct survey *s)
+static void survey(struct arena *mem, const struct health_facts *v, const struct health *h,
+		   struct survey *s)
 {
 	*s = (struct survey){ .mem = mem, .worst_percent = -1, .full_in_ms = DISK_FULL_SOON_MS };
 	s->disks = (struct finding){ .check = "disks", .is_of_brokers = true };
@@ -213,7 +203,7 @@ static void survey(struct arena *mem, const struct health_facts *v, struct surve
 	s->certificates = (struct finding){ .check = "certificates", .is_of_brokers = true };
 	for (int32_t i = 0; i < v->image->n_brokers; i++) {
 		const struct image_broker *b = v->image->brokers[i];
-		const Weir__BrokerCondition *c = condition_of(v, b);
+		const Weir__BrokerCondition *c = h->conditions[i];
 
 		s->asked++;
 		s->silent += c == NULL;
@@ -355,7 +345,9 @@ void health_of_brokers(struct arena *mem, const struct health_facts *v,
 	struct finding defaults = health_of_defaults(mem, v->image);
 	struct survey s;
 
-	survey(mem, v, &s);
+	survey(mem, v, h, &s);
+	s.disks.source = s.doors.source = s.compaction.source = s.rot.source = SOURCE_BROKERS;
+	s.certificates.source = clocks.source = SOURCE_BROKERS;
 	if (s.disks.n_told == 0)
 		judge_room(&s);
 	health_find(h, s.disks);
@@ -369,6 +361,6 @@ void health_of_brokers(struct arena *mem, const struct health_facts *v,
 		health_find(h, clocks);
 	if (defaults.detail)
 		health_find(h, defaults);
-	h->is_refusing |= s.is_full || s.doors.n_told > 0;
+	h->is_refusing |= s.is_full || s.is_rejecting;
 	judge_racks(mem, v, h);
 }

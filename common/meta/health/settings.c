@@ -122,3 +122,70 @@ void settings_compare(struct arena *mem, const struct image *im, const Weir__Set
 		}
 	strmap_fini(&compared);
 }
+
+/* ---- listeners ------------------------------------------------------------------------------- */
+
+static bool has_value(const Weir__Settings *all, const char *name, const char *value)
+{
+	const Weir__Setting *s = find_setting(all, name);
+
+	return s && strcmp(s->value, value) == 0;
+}
+
+static bool authenticates_clients(struct arena *mem, const struct image_endpoint *e,
+				  const Weir__Settings *settings)
+{
+	struct str option =
+		arena_printf(mem, "ssl.client.auth of listener %.*s", (int)e->name.n, e->name.at);
+
+	return str_same(e->protocol, STR("SASL_SSL")) ||
+	       str_same(e->protocol, STR("SASL_PLAINTEXT")) ||
+	       has_value(settings, option.at, "required");
+}
+
+static bool enforces_acls(const Weir__Settings *settings)
+{
+	return has_value(settings, "authorizer.report.only", "false");
+}
+
+bool settings_restrict_clients(struct arena *mem, const struct image *im,
+			       const Weir__Settings *const *of)
+{
+	for (int32_t i = 0; i < im->n_brokers; i++) {
+		const Weir__Settings *settings = of ? of[i] : NULL;
+
+		for (int32_t k = 0; k < im->brokers[i]->n_endpoints; k++)
+			if (enforces_acls(settings) ||
+			    authenticates_clients(mem, &im->brokers[i]->endpoints[k], settings))
+				return true;
+	}
+	return false;
+}
+
+void settings_check_listeners(struct arena *mem, const struct image *im,
+			      const Weir__Settings *const *of, Weir__NodeFindings *all)
+{
+	bool is_restricted = settings_restrict_clients(mem, im, of);
+	int32_t n = 0, n_open = 0;
+
+	for (int32_t i = 0; i < im->n_brokers; i++)
+		for (int32_t k = 0; of[i] && k < im->brokers[i]->n_endpoints; k++) {
+			const struct image_endpoint *e = &im->brokers[i]->endpoints[k];
+
+			n++;
+			if (authenticates_clients(mem, e, of[i]))
+				continue;
+			n_open++;
+			if (is_restricted && !enforces_acls(of[i]))
+				findings_add(mem, all, CHECK_SECURITY, GRADE_WARNING,
+					     "listener %.*s of broker %d gives every client full "
+					     "access, unlike other listeners: require SASL or "
+					     "certificates there, enforce ACLs, or remove it",
+					     (int)e->name.n, e->name.at, im->brokers[i]->id);
+		}
+	findings_add(mem, all, CHECK_SECURITY, GRADE_OK, "%d of %d broker listeners authenticate%s",
+		     n - n_open, n,
+		     !is_restricted ? ", and no ACLs are enforced: the cluster is open"
+		     : n_open > 0   ? "; on the others clients have the rights of User:ANONYMOUS"
+				    : "");
+}

@@ -11,3 +11,9 @@
 /* `of` has one entry for each broker of the image; NULL: its settings are unknown. */
 void settings_compare(struct arena *, const struct image *, const Weir__Settings *const *of,
 		      Weir__NodeFindings *);
+/* Whether a broker authenticates or authorizes clients.  If `of` is NULL, only SASL is seen. */
+bool settings_restrict_clients(struct arena *, const struct image *,
+			       const Weir__Settings *const *of);
+/* Reports listeners through which a client bypasses the authentication of the others. */
+void settings_check_listeners(struct arena *, const struct image *, const Weir__Settings *const *of,
+			      Weir__NodeFindings *);

@@ -74,11 +74,13 @@ function drawPlan(checks) {
 }
 
 function drawCluster(c) {
-	const failing = (c.checks ?? []).filter((f) => f.grade !== "ok").map((f) => f.check);
+	const failing = (c.checks ?? []).filter((f) => f.grade !== "ok" && f.grade !== "unknown").map((f) => f.check);
+	const unknown = (c.checks ?? []).filter((f) => f.grade === "unknown").length;
+	const summary = list("; ", failing.length > 0 && `Failing checks: ${failing.join(", ")}`, unknown > 0 && `${unknown} unknown`);
 	drawVerdict(c.verdict ?? "", c.says, c.next);
 	drawPlan(c.checks);
 	$("checks").hidden = !c.checks;
-	patch($("checks").firstChild, failing.length ? `Failing checks: ${failing.join(", ")}` : "All checks pass");
+	patch($("checks").firstChild, `${summary || "All checks pass"}. Hosts: ${c.hosts}`);
 	patch($("checks").lastChild, (c.checks ?? []).flatMap((f) => pair(f.check, `${f.grade}: ${f.detail}`, f.grade)));
 	patch($("footer"), `Cluster ${c.cluster_id} as ${c.node.role} ${c.node.id} sees it. ` +
 		`${c.limited ? "" : `Controller ${c.controller} is active. `}Weir ${c.node.version}.` +

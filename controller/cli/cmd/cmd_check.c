@@ -34,6 +34,9 @@ static int tell_nagios(struct cli *cli, const struct health *h)
 	for (int i = 0; i < h->n; i++) {
 		if (worst != GRADE_OK ? h->v[i].grade == GRADE_OK : i > 1)
 			continue;
+		/* One gap makes many checks unknown; it is printed once. */
+		if (told && h->v[i].detail == h->evidence[h->v[i].source].gap)
+			continue;
 		printf("%s%s: ", told ? "; " : "", h->v[i].check);
 		print_line(cli, h->v[i].detail);
 		told = true;
@@ -52,15 +55,24 @@ static int tell(struct cli *cli, const struct health *h)
 		{ "CHECK", "check", OUT_LEFT },
 		{ "RESULT", "result", OUT_LEFT },
 		{ "DETAIL", "detail", OUT_LEFT },
+		{ "SOURCE", "source", OUT_LEFT | OUT_WIDE },
+		{ "AGE", "age_ms", OUT_RIGHT | OUT_WIDE },
 	};
 	struct out o;
 
 	out_begin(&o, cli, "CheckList", columns, ARRAY_LEN(columns));
 	for (int i = 0; i < h->n; i++) {
+		const struct evidence *e = &h->evidence[h->v[i].source];
+
 		out_z(&o, h->v[i].check);
 		o.color = colors[h->v[i].grade];
 		out_z(&o, grade_text(h->v[i].grade));
 		out_z(&o, h->v[i].detail);
+		out_z(&o, e->source);
+		if (e->age_ms >= 0)
+			out_duration(&o, e->age_ms);
+		else
+			out_none(&o);
 	}
 	out_end(&o);
 	return worst_of(h) == GRADE_OK ? CLI_OK : CLI_FAILED;
@@ -71,7 +83,7 @@ int cmd_cluster_check(struct cli *cli)
 	bool nagios = cli_switch(cli, "nagios");
 	struct health h;
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = health_load_view(cli, &v);
 
 	if (code) {
 		if (nagios)

@@ -41,7 +41,7 @@ static int cmd_cluster_health(struct cli *cli)
 		return CLI_USAGE;
 	mark = arena_mark(&cli->mem);
 	for (;; arena_release(&cli->mem, mark)) {
-		if ((code = view_load(cli, &v)))
+		if ((code = health_load_view(cli, &v)))
 			return code;
 		health_judge(cli, &v, &h);
 		if (h.is_well || cli->only_part || cli_now_ms() >= began_ms + wait_ms)
@@ -131,7 +131,7 @@ static void print_next(struct cli *cli, const struct view *v, const struct healt
 		printf("  next: %s brokers unfence %d\n", cli->program, h->fenced.v[0]);
 	else if (remedy)
 		printf("  next: %s\n", remedy);
-	else if (h->fenced.n)
+	else if (h->fenced.n || (h->unconfirmed.n && !h->evidence[SOURCE_CONTROLLER].gap))
 		printf("  next: %s brokers list\n", cli->program);
 	else if (c->n_replaced_voters > 0)
 		printf("  next: %s quorum remove-voter %d --yes && %s quorum add-voter %d\n",
@@ -181,6 +181,9 @@ static void print_warnings(struct cli *cli, const struct view *v, const struct h
 	for (size_t i = 0; i < v->controller->n_replaced_voters; i++)
 		printf("  %s controller %d runs with a different disk and cannot vote\n", mark,
 		       v->controller->replaced_voters[i]);
+	if (h->evidence[SOURCE_BROKERS].gap)
+		printf("  %s the figures above may be out of date: %s\n", mark,
+		       h->evidence[SOURCE_BROKERS].gap);
 	if (h->brokers == 0)
 		printf("  %s no broker has registered\n", mark);
 	if (h->parts.offline)
@@ -235,14 +238,19 @@ static void print_controllers(struct cli *cli, const Weir__ControllerState *c,
 static void print_text(struct cli *cli, const struct view *v, const struct health *h)
 {
 	const Weir__ControllerState *c = v->controller;
+	enum grade writes = h->services[SERVICE_WRITES];
 	enum out_color color = h->is_well                   ? OUT_GREEN
 			       : h->worst == GRADE_CRITICAL ? OUT_RED
 							    : OUT_YELLOW;
 
 	printf("%s  cluster %s   data at risk: %s   writes blocked: %s\n",
 	       text_colored(cli, color, health_verdict(h)), c->cluster_id,
-	       h->parts.under_min + h->parts.offline + h->parts.conflicts ? "yes" : "no",
-	       h->is_refusing ? "yes" : "no");
+	       h->parts.under_min + h->parts.offline + h->parts.conflicts ? "yes"
+	       : h->evidence[SOURCE_BROKERS].gap                          ? "unknown"
+									  : "no",
+	       writes == GRADE_OK        ? "no"
+	       : writes == GRADE_UNKNOWN ? "unknown"
+					 : "yes");
 	if (c->id < 0)
 		printf("  controllers  %s\n",
 		       link_refusal(cli) ? link_refusal(cli)
@@ -252,6 +260,9 @@ static void print_text(struct cli *cli, const struct view *v, const struct healt
 	printf("  brokers      %d of %d up", h->active, h->brokers);
 	if (h->fenced.n)
 		printf(", fenced: %s", fenced_text(cli, v, h));
+	if (h->unconfirmed.n)
+		printf(", no recent report: %s",
+		       text_of_ids(cli, h->unconfirmed.v, h->unconfirmed.n));
 	if (h->shutting_down)
 		printf(", shutting down: %d", h->shutting_down);
 	printf("\n  partitions   %d total, %d offline, %d under min.insync.replicas, %d "
@@ -259,6 +270,7 @@ static void print_text(struct cli *cli, const struct view *v, const struct healt
 	       "%d leader%s not preferred\n",
 	       h->parts.partitions, h->parts.offline, h->parts.under_min, h->parts.under_replicated,
 	       h->parts.not_preferred, h->parts.not_preferred == 1 ? "" : "s");
+	printf("  hosts        %s\n", h->tolerance.detail);
 	if (h->parts.recovering)
 		printf("  recovering   %s after an unclean election\n",
 		       partitions(cli, h->parts.recovering));
@@ -283,6 +295,8 @@ static void print_json_checks(struct json *j, const char *key, const struct heal
 		json_str(j, "check", str_of(h->v[i].check));
 		json_str(j, "result", str_of(grade_text(h->v[i].grade)));
 		json_str(j, "detail", str_of(h->v[i].detail));
+		json_str(j, "source", str_of(h->evidence[h->v[i].source].source));
+		json_i64(j, "age_ms", h->evidence[h->v[i].source].age_ms);
 		json_close(j);
 	}
 	json_close(j);
@@ -318,6 +332,10 @@ static void print_json(const struct view *v, const struct health *h)
 	json_i64(&j, "not_preferred", h->parts.not_preferred);
 	json_i64(&j, "recovering", h->parts.recovering);
 	json_i64(&j, "unclean_elections", v->controller->unclean_elections);
+	for (int i = 0; i < SERVICES; i++)
+		json_str(&j, health_service_names[i],
+			 str_of(health_format_outcome(h->services[i])));
+	json_i64(&j, "tolerated_host_failures", h->tolerance.hosts);
 	print_json_checks(&j, "findings", h, GRADE_WARNING);
 	print_json_checks(&j, "checks", h, GRADE_OK);
 	json_close(&j);
@@ -400,15 +418,16 @@ const struct cmd cluster_commands[] = {
 	  "Exit code 0 if the cluster is healthy and 1 if not, for scripts and monitors. The\n"
 	  "checks cover the faults that make clients fail: offline partitions, partitions below\n"
 	  "min.insync.replicas, full or failed disks, brokers that are down or reject clients,\n"
-	  "and replicas that share a rack.",
+	  "and replicas that share a rack. Without recent evidence the verdict is UNKNOWN.",
 	  "weir cluster health\nweir cluster health --until-healthy 60s",
 	  .json = "ClusterHealth{verdict:str healthy:bool cluster_id:str controller:int "
 		  "controllers:int silent_controllers:[int] replaced_controllers:[int] "
 		  "controller_epoch:int metadata_log_end:int brokers:int brokers_up:int "
 		  "fenced:[int] partitions:int offline:int under_min_isr:int at_min_isr:int "
 		  "under_replicated:int not_preferred:int recovering:int unclean_elections:int "
-		  "findings:[{check:str result:str detail:str}] checks:[{check:str result:str "
-		  "detail:str}]}",
+		  "writes:str reads:str commits:str tolerated_host_failures:int "
+		  "findings:[{check:str result:str detail:str source:str age_ms:int}] "
+		  "checks:[{check:str result:str detail:str source:str age_ms:int}]}",
 	  .can_watch = true, .run = cmd_cluster_health, .sight = VISIBILITY_ALL,
 	  .flags = { { "until-healthy", 0, "?TIME",
 		       "wait up to TIME until the cluster is healthy (default: --timeout)" },
@@ -419,15 +438,17 @@ const struct cmd cluster_commands[] = {
 	  "prints one line with performance data and uses the exit codes of Nagios plugins: 0\n"
 	  "ok, 1 warning, 2 critical, 3 unknown.",
 	  "weir cluster check\nweir cluster check --nagios",
-	  .json = "CheckList[check:str result:str detail:str]", .can_watch = true,
-	  .run = cmd_cluster_check, .sight = VISIBILITY_ALL,
+	  .json = "CheckList[check:str result:str detail:str source:str age_ms:int?]",
+	  .can_watch = true, .run = cmd_cluster_check, .sight = VISIBILITY_ALL,
 	  .flags = { { "nagios", 0, NULL, "use the output and exit codes of a Nagios plugin" } } },
 	{ "cluster can-restart", "NODE", 1, 1,
 	  "check whether a broker or controller can be stopped safely",
 	  "Exit code 0 if it can. Exit code 6 if partitions would go offline or reject acks=all\n"
-	  "writes (they are listed), or if the controller quorum would lose its majority.",
+	  "writes (they are listed), or if the controller quorum would lose its majority.\n"
+	  "Exit code 3 if that is unknown, because controllers or other brokers do not report.",
 	  "weir cluster can-restart 2",
-	  .json = "CanRestart{node:int role:str safe:bool below_min_isr:int offline:int "
+	  .json = "CanRestart{node:int role:str safe:bool result:str unknown:str? "
+		  "below_min_isr:int offline:int "
 		  "partitions:[{topic:str partition:int harm:str isr:[int] "
 		  "min_insync_replicas:int}]}",
 	  .complete = COMPLETE_BROKERS, .can_watch = true, .run = cmd_cluster_can_restart,

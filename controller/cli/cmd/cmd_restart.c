@@ -9,6 +9,7 @@
 #include "controller/cli/base/json.h"
 #include "controller/cli/local/local_view.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/model/health.h"
 #include "controller/cli/model/restart.h"
 
 #include <stdio.h>
@@ -18,6 +19,7 @@
 struct verdict {
 	int32_t node;
 	bool is_broker, is_safe;
+	const char *unknown; /* NULL, or why it is not known to be safe although no harm is seen */
 	int32_t below, offline, spared; /* spared: single replicas that --ignore-single lets pass */
 	int32_t voters, left;           /* left: that answer and are not the node */
 };
@@ -205,6 +207,11 @@ static void print_json(struct cli *cli, const struct view *v, const struct verdi
 	json_i64(&j, "node", d->node);
 	json_str(&j, "role", str_of(d->is_broker ? "broker" : "controller"));
 	json_bool(&j, "safe", d->is_safe);
+	json_str(&j, "result",
+		 str_of(health_format_outcome(d->unknown   ? GRADE_UNKNOWN
+					      : d->is_safe ? GRADE_OK
+							   : GRADE_CRITICAL)));
+	json_str(&j, "unknown", str_of(d->unknown));
 	json_i64(&j, "below_min_isr", d->below);
 	json_i64(&j, "offline", d->offline);
 	json_array(&j, "partitions");
@@ -227,13 +234,26 @@ static void print_json(struct cli *cli, const struct view *v, const struct verdi
 	json_end(&j);
 }
 
-/* Of brokers it may be that partitions which nobody saw would suffer. */
+static void require_evidence(struct verdict *d, struct evidence evidence)
+{
+	if (d->is_safe && evidence.gap) {
+		d->is_safe = false;
+		d->unknown = evidence.gap;
+	}
+}
+
 static int judge(struct cli *cli, const struct view *v, struct verdict *d)
 {
+	struct health_facts facts = health_get_facts(cli, v);
+
 	d->is_broker = image_broker(v->image, d->node) != NULL;
 	if (d->is_broker) {
 		judge_broker(cli, v, d);
-		d->is_safe &= !cli->only_part;
+		require_evidence(d, evidence_assess_brokers(&cli->mem, &facts, d->node));
+		return CLI_OK;
+	}
+	if (v->controller->id < 0) { /* a broker's metadata lacks the voters */
+		d->unknown = evidence_assess_controller(&cli->mem, &facts).gap;
 		return CLI_OK;
 	}
 	if (!is_voter(v, d->node))
@@ -247,6 +267,7 @@ static int judge(struct cli *cli, const struct view *v, struct verdict *d)
 	for (size_t i = 0; i < v->controller->n_silent_voters; i++)
 		d->left -= v->controller->silent_voters[i] != d->node;
 	d->is_safe = d->left > d->voters / 2;
+	require_evidence(d, evidence_assess_controller(&cli->mem, &facts));
 	return CLI_OK;
 }
 
@@ -259,17 +280,23 @@ int cmd_cluster_can_restart(struct cli *cli)
 	if (parse_i32(str_of(cli->args[0]), &d.node))
 		return cli_fail(cli, CLI_USAGE, "%s is not a node: write its id, for example 2",
 				cli->args[0]);
-	if ((code = view_load(cli, &v)))
+	if ((code = health_load_view(cli, &v)))
 		return code;
 	if ((code = judge(cli, &v, &d)))
 		goto out;
 	if (!out_is_for_people(cli))
 		print_json(cli, &v, &d);
+	else if (d.unknown)
+		printf("%s  whether node %d can be stopped: %s\n    next: %s cluster health\n",
+		       text_colored(cli, OUT_YELLOW, "UNKNOWN"), d.node, d.unknown, cli->program);
 	else if (d.is_broker)
 		print_broker(cli, &v, &d);
 	else
 		print_controller(cli, &v, &d);
-	code = d.is_safe ? CLI_OK : cli->only_part ? CLI_DENIED : CLI_UNSAFE;
+	code = d.is_safe        ? CLI_OK
+	       : cli->only_part ? CLI_DENIED
+	       : d.unknown      ? CLI_UNREACHABLE
+				: CLI_UNSAFE;
 out:
 	view_fini(&v);
 	return code;

@@ -294,7 +294,7 @@ static int once(struct cli *cli)
 	if (!cli_duration(cli, "interval", INTERVAL_MS, &interval_ms) ||
 	    !cli_number(cli, "partitions", PARTITIONS_DEFAULT, &t.shown))
 		return CLI_USAGE;
-	if ((code = view_load(cli, &v)))
+	if ((code = health_load_view(cli, &v)))
 		return code;
 	t.view = &v;
 	silent_brokers_detect(cli, BROKERS_IN_SERVICE, ASK_MS);
@@ -315,7 +315,7 @@ static int once(struct cli *cli)
 		print_json(&t, &h);
 	}
 	view_fini(&v);
-	return CLI_OK;
+	return h.worst == GRADE_UNKNOWN ? CLI_FAILED : CLI_OK;
 }
 
 /* With --watch we are run again and again by watch.c; on a terminal that is what was meant. */

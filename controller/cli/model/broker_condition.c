@@ -57,6 +57,6 @@ const Weir__BrokerCondition *broker_condition(struct cli *cli, const struct view
 	const Weir__BrokerState *state = view_broker_state(v, b->id);
 
 	if (state && state->condition)
-		return state->connected ? state->condition : NULL;
+		return state->connected && !state->is_report_late ? state->condition : NULL;
 	return b->is_fenced && !b->is_held ? NULL : ask(cli, v, b);
 }

@@ -112,6 +112,8 @@ const char *quorum_leader_behind(const struct quorum *); /* as the leader announ
 /* quorum_findings.c */
 /* Reports connected controllers that belong to another cluster. */
 void quorum_check_clusters(const struct quorum *, struct arena *, Weir__NodeFindings *);
+/* The version that a controller runs; "": it sends none; NULL: it is not connected. */
+const char *quorum_get_version(const struct quorum *, int32_t id);
 /* Adds the findings that the other controllers sent. */
 void quorum_merge_findings(const struct quorum *, struct arena *, Weir__NodeFindings *);
 

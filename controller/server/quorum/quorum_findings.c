@@ -65,6 +65,13 @@ void quorum_merge_findings(const struct quorum *q, struct arena *mem, Weir__Node
 		merge_hello(q, &v->hello, mem, all);
 }
 
+const char *quorum_get_version(const struct quorum *q, int32_t id)
+{
+	const struct hello *h = quorum_heard(q, id);
+
+	return h ? h->version : NULL;
+}
+
 void quorum_refresh_findings(struct quorum *q)
 {
 	struct packed_findings now;

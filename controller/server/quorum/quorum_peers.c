@@ -12,6 +12,7 @@
 #include "controller/server/quorum/quorum_priv.h"
 
 #include "common/base/log.h"
+#include "common/base/version.h"
 #include "controller/core/raft/raft_timing.h"
 
 #define RETRY_MIN_MS 2
@@ -392,6 +393,9 @@ static bool take_hello(const struct quorum *q, const Weir__Hello *m, struct hell
 	h->knows_mirrors = m->knows_mirrors;
 	h->disk = quorum_read_disk_report(q, m);
 	h->is_too_old = !h->knows_mirrors && q->on->uses_mirrors(q->arg);
+	if (m->version != NULL)
+		memcpy(h->version, m->version,
+		       size_min(strlen(m->version), sizeof(h->version) - 1));
 	if (m->behind != NULL)
 		memcpy(h->behind, m->behind, size_min(strlen(m->behind), sizeof(h->behind) - 1));
 	if (m->findings.len > 0 && m->findings.len <= sizeof(h->findings.at)) {
@@ -494,6 +498,7 @@ static void say_hello(struct quorum *q, struct rpc *rpc, bool is_dialled)
 	m.port = q->o->self.port;
 	m.is_member = q->phase == QUORUM_RUNNING;
 	m.has_knows_mirrors = m.knows_mirrors = true;
+	m.version = (char *)(uintptr_t)WEIR_VERSION;
 	m.behind = q->behind[0] != 0 ? q->behind : NULL;
 	m.has_findings = q->findings.n > 0;
 	m.findings = (ProtobufCBinaryData){ q->findings.n, q->findings.at };

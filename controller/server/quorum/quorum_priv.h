@@ -22,6 +22,7 @@ struct packed_findings {
 struct hello {                           /* what somebody said of himself */
 	struct quorum_voter self;
 	char cluster_id[CLUSTER_ID_MAX];
+	char version[32];
 	bool is_member, knows_mirrors;
 	bool is_too_old; /* for the metadata as it was when the hello came */
 	char behind[QUORUM_BEHIND_BYTES];
