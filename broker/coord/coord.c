@@ -377,7 +377,13 @@ static void ask_done(struct call *call)
 static void out_of_patience(void *arg)
 {
 	struct coord_request *a = arg;
+	const struct coord *c = coord_find(a);
 
+	if (c && c->p->replica.high_watermark < c->load_end)
+		suspects_note_failure(
+			c->p, (struct outage){ .cause = OUTAGE_UNREPLICATED,
+					       .since_ms = env_mono_ms(c->env) - PATIENCE_MS,
+					       .end_offset = c->load_end });
 	list_remove(&a->node);
 	coord_respond(a, KERR_COORDINATOR_LOAD_IN_PROGRESS);
 }

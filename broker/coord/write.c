@@ -262,6 +262,8 @@ static enum kerr append(struct coord *c, int64_t *end)
 	c->builder.n = 0;
 	if (replica_has_enough(&c->p->replica))
 		e = partition_append_internal(c->p, c->batch, n, end);
+	else
+		suspects_note_refusal(c->p, OUTAGE_MIN_ISR);
 	if (e == ERR_PENDING) {
 		c->builder = unfinished;
 		wait_for_log(c);
@@ -298,6 +300,10 @@ static void overdue(void *arg)
 			timer_after_ms(c->env, &c->overdue, w->until_ms - now);
 			return;
 		}
+		suspects_note_failure(c->p,
+				      (struct outage){ .cause = OUTAGE_UNREPLICATED,
+						       .since_ms = w->until_ms - COMMIT_TIMEOUT_MS,
+						       .end_offset = w->end });
 		if (!w->is_late && w->late)
 			w->late(w);
 		w->is_late = true;

@@ -25,6 +25,8 @@ void partition_assign(struct shard *s, const struct image_topic *t, int32_t numb
 {
 	struct partition *p = partition_find(s, t->id, number);
 
+	if (p)
+		suspects_add(p);
 	if (!p)
 		partition_open_start(s, t, number);
 	else if (p->is_missing && p->dir < 0)

@@ -115,6 +115,14 @@ static void complete_fetches(struct partition *p, enum kerr e)
 	read_ready(p->shard);
 }
 
+/* The metadata may still name it as the leader. */
+static void suspect_former_leader(struct partition *p, enum kerr e)
+{
+	(void)e;
+	p->suspect.outage = (struct outage){ 0 };
+	suspects_add(p);
+}
+
 /* The coordinator stops before the produces fail, because its own writes are among them. */
 const struct partition_listener partition_listeners[] = {
 	{ .truncated = move_truncated,
@@ -184,5 +192,9 @@ const struct partition_listener partition_listeners[] = {
 	  .closed = cold_read_interrupt,
 	  .freed = cold_read_forget },
 	{ .lost_leadership = wake_fetches, .failed = wake_fetches, .closed = complete_fetches },
+	{ .became_leader = suspects_add,
+	  .lost_leadership = suspect_former_leader,
+	  .failed = suspect_former_leader,
+	  .freed = suspects_remove },
 };
 const size_t partition_n_listeners = sizeof(partition_listeners) / sizeof(*partition_listeners);

@@ -113,6 +113,7 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 	struct partition *p = partition_new(s, t, number);
 	const struct image_partition *ip = image_partition(t, number);
 
+	suspects_add(p);
 	if (s->image_before > 0 || !is_in_missing_dir(p, ip)) {
 		open_log(p, t);
 		return;

@@ -24,6 +24,7 @@
 #include "broker/shard/serve/read.h"
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/tasks/scrubbing.h"
+#include "broker/shard/tasks/service_check.h"
 #include "broker/shard/shard_image.h"
 #include "common/wire/validate.h"
 
@@ -65,6 +66,7 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	timer_init(&s->throttle_timer, on_throttle_timer, s);
 	timer_init(&s->lag_timer, on_lag_timer, s);
 	maintenance_init(s);
+	service_check_init(s);
 	cold_read_init(s);
 	flushing_init(s);
 	append_queue_init_shard(s);
@@ -90,6 +92,7 @@ void shard_stop(struct shard *s)
 {
 	s->is_stopping = true;
 	scrub_run_stop(s);
+	service_check_stop(s);
 	timer_clear(s->env, &s->hw_timer);
 	timer_clear(s->env, &s->throttle_timer);
 	timer_clear(s->env, &s->lag_timer);
@@ -112,6 +115,7 @@ void shard_free(struct shard *s)
 	file_checks_free(s);
 	MAP_FOR (slot, &s->partitions)
 		partition_free(slot->value);
+	service_check_free(s);
 	cold_read_free(s);
 	removal_forget(s);
 	dir_assignments_free(s);
@@ -150,10 +154,12 @@ static void image_arrives(struct mail *mail)
 {
 	struct image_mail *m = CONTAINER_OF(mail, struct image_mail, mail);
 
-	if (m->to->is_stopping)
+	if (m->to->is_stopping) {
 		image_put(m->image);
-	else
+	} else {
 		shard_adopt_image(m->to, m->image);
+		service_check_note_image(m->to);
+	}
 	mem_free(m);
 }
 

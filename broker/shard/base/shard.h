@@ -94,6 +94,8 @@ struct shard {
 	int64_t bytes_to_measure; /* appended until the free space is measured again (space.h) */
 	struct scrubber scrubber;
 	struct file_checks *file_checks[BROKER_DIRS_MAX]; /* file_checks.h; NULL: none is due */
+	struct service_check *service_check; /* NULL in tests of less than a shard */
+	struct list suspects;                /* partitions (suspects.h) */
 	struct list openings;  /* partitions whose logs are being opened, oldest first */
 	struct arena open_jobs; /* their memory, while there are any */
 	int32_t n_open_jobs;

@@ -212,6 +212,13 @@ static void fail_waiter(struct append_waiter *w, enum kerr e)
 	struct partition *p = w->p;
 
 	append_queue_cancel(w);
+	if (e == KERR_REQUEST_TIMED_OUT || e == KERR_KAFKA_STORAGE_ERROR) {
+		struct outage failure = { .cause = is_stalled(p) ? OUTAGE_HUNG_DISK
+								 : OUTAGE_SLOW_DISK };
+
+		failure.since_ms = (env_mono_us(p->shard->env) - w->waited_us) / 1000;
+		suspects_note_failure(p, failure);
+	}
 	w->fail(w, p, e);
 }
 
@@ -257,6 +264,7 @@ void append_queue_park(struct partition *p, struct append_waiter *w, int64_t tim
 	w->since_us = env_mono_us(env);
 	list_insert_before(find_place(&p->appends.waiters, w->ticket), &w->node);
 	p->appends.n_parked++;
+	suspects_add(p);
 	timer_init(&w->deadline, expire_waiter, w);
 	if (w->fail)
 		timer_after_ms(env, &w->deadline,

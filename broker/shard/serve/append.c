@@ -47,10 +47,10 @@ static enum kerr admit(struct append_op *, struct partition *);
 static enum kerr ask_order(const struct append_call *, struct append_op *, struct partition *,
 			   struct order_answer *);
 static enum kerr barred_by(const struct append_call *, const struct partition *);
-static enum kerr refuse_barred(struct append_op *, const struct partition *, enum kerr);
-static enum kerr refuse_full(struct append_op *, const struct partition *);
-static enum kerr refuse_full_follower(struct append_op *, const struct partition *);
-static enum kerr refuse_short(struct append_op *);
+static enum kerr refuse_barred(struct append_op *, struct partition *, enum kerr);
+static enum kerr refuse_full(struct append_op *, struct partition *);
+static enum kerr refuse_full_follower(struct append_op *, struct partition *);
+static enum kerr refuse_short(struct append_op *, struct partition *);
 static enum kerr refuse_read_only(struct append_op *, const struct partition *);
 static enum kerr explain(struct append_op *, enum kerr, const char *fmt, ...) printf_like(3, 4);
 static enum kerr validate(struct append_call *, struct append_op *, struct partition *,
@@ -71,8 +71,9 @@ static bool is_stalled(const struct partition *p)
 	return dirs_is_stalled(p->shard->broker->dirs, p->dir);
 }
 
-static enum kerr refuse_stalled(struct append_op *op, const struct partition *p)
+static enum kerr refuse_stalled(struct append_op *op, struct partition *p)
 {
+	suspects_note_refusal(p, OUTAGE_HUNG_DISK);
 	return explain(op, KERR_KAFKA_STORAGE_ERROR,
 		       "the disk of %s does not respond; nothing was written",
 		       p->shard->broker->dirs->v[p->dir].path);
@@ -236,8 +237,10 @@ static enum kerr admit(struct append_op *op, struct partition *p)
 	if (partition_refusal(p) != KERR_NONE)
 		return partition_refusal(p);
 	/* After an unclean election, no offset is used again before the cut is recorded. */
-	if (p->replica.is_recovering)
+	if (p->replica.is_recovering) {
+		suspects_note_refusal(p, OUTAGE_RECOVERING);
 		return KERR_NOT_LEADER_OR_FOLLOWER;
+	}
 	/* In a copy, a batch that looks like a retry is that of another cluster's producer. */
 	if (p->is_read_only && !copy_state_is_sealed(p))
 		return refuse_read_only(op, p);
@@ -250,7 +253,7 @@ static enum kerr admit(struct append_op *op, struct partition *p)
 	if (e == ERR_PENDING)
 		return queue_batch(op, p);
 	if (partition_note_full(p, e))
-		return e == ERR_NOFILES ? refuse_short(op) : refuse_full(op, p);
+		return e == ERR_NOFILES ? refuse_short(op, p) : refuse_full(op, p);
 	partition_fail(p, e);
 	return KERR_KAFKA_STORAGE_ERROR;
 }
@@ -301,7 +304,7 @@ static enum kerr barred_by(const struct append_call *c, const struct partition *
 	return is_stalled(p) ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
 }
 
-static enum kerr refuse_barred(struct append_op *op, const struct partition *p, enum kerr e)
+static enum kerr refuse_barred(struct append_op *op, struct partition *p, enum kerr e)
 {
 	if (e == KERR_READ_ONLY)
 		return refuse_read_only(op, p);
@@ -315,6 +318,7 @@ static enum kerr refuse_barred(struct append_op *op, const struct partition *p, 
 			       : refuse_full(op, p);
 	}
 	MARK(produce_refused_below_min_isr);
+	suspects_note_refusal(p, OUTAGE_MIN_ISR);
 	return explain(op, e,
 		       "%d of %d replicas are in sync, min.insync.replicas asks for %d; "
 		       "%snothing was written",
@@ -323,28 +327,31 @@ static enum kerr refuse_barred(struct append_op *op, const struct partition *p, 
 		       p->replica.full ? "a follower's disk is full; " : "");
 }
 
-static enum kerr refuse_full(struct append_op *op, const struct partition *p)
+static enum kerr refuse_full(struct append_op *op, struct partition *p)
 {
 	const struct dir *dir = &p->shard->broker->dirs->v[p->dir];
 
+	suspects_note_refusal(p, OUTAGE_FULL_DISK);
 	return explain(op, KERR_KAFKA_STORAGE_ERROR,
 		       "%s has %lld bytes left: delete topics or records, or add space", dir->path,
 		       (long long)atomic_load(&dir->free_bytes));
 }
 
-static enum kerr refuse_full_follower(struct append_op *op, const struct partition *p)
+static enum kerr refuse_full_follower(struct append_op *op, struct partition *p)
 {
 	int32_t ids[REPLICAS_MAX];
 	int32_t n = replica_ids_of(&p->replica, p->replica.full, ids);
 
+	suspects_note_refusal(p, OUTAGE_FULL_FOLLOWER);
 	return explain(op, KERR_KAFKA_STORAGE_ERROR,
 		       "the disk of broker %d is full (%d of %d replicas, min.insync.replicas=%d): "
 		       "delete topics or records, or add space",
 		       ids[0], n, p->replica.n_peers, replica_min_isr(&p->replica));
 }
 
-static enum kerr refuse_short(struct append_op *op)
+static enum kerr refuse_short(struct append_op *op, struct partition *p)
 {
+	suspects_note_refusal(p, OUTAGE_NO_FILES);
 	return explain(op, KERR_KAFKA_STORAGE_ERROR,
 		       "the broker is out of file descriptors: raise LimitNOFILE, or have fewer "
 		       "clients or partitions; nothing was written");
@@ -459,7 +466,7 @@ static enum kerr append_new(struct append_op *op, struct partition *p, struct va
 	op->is_unsure = by.id < 0;
 	*end = by.last_offset + 1;
 	if (partition_note_full(p, e))
-		return e == ERR_NOFILES ? refuse_short(op) : refuse_full(op, p);
+		return e == ERR_NOFILES ? refuse_short(op, p) : refuse_full(op, p);
 	if (e) {
 		partition_fail(p, e);
 		return KERR_KAFKA_STORAGE_ERROR;

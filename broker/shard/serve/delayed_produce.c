@@ -29,6 +29,7 @@ void delayed_produce_park(struct delayed_produce *w, struct partition *p, int64_
 	w->since_us = env_mono_us(p->shard->env);
 	w->synced_us = p->replica.flushed >= required ? w->since_us : 0;
 	list_insert_before(pos, &w->node);
+	suspects_add(p);
 	timer_init(&w->deadline, expired, w);
 	timer_after_ms(p->shard->env, &w->deadline, i64_max(timeout_ms, 0));
 }
@@ -75,6 +76,15 @@ static void expired(void *arg)
 	finish(arg, KERR_REQUEST_TIMED_OUT);
 }
 
+static void note_failure(const struct delayed_produce *w, enum kerr e)
+{
+	struct outage failure = { .since_ms = w->since_us / 1000, .end_offset = w->required };
+
+	failure.cause =
+		e == KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND ? OUTAGE_MIN_ISR : OUTAGE_UNREPLICATED;
+	suspects_note_failure(w->partition, failure);
+}
+
 /* Off the list before done runs: it may free the request. */
 static void finish(struct delayed_produce *w, enum kerr e)
 {
@@ -87,6 +97,8 @@ static void finish(struct delayed_produce *w, enum kerr e)
 	w->follower = laggard == w->partition->replica.self ? -1 : laggard;
 	if (e == KERR_NONE)
 		metric_time(&s->counts.commits, now_us - w->since_us);
+	else
+		note_failure(w, e);
 	timer_clear(s->env, &w->deadline);
 	list_remove(&w->node);
 	w->done(w, e);

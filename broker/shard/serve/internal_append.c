@@ -23,11 +23,16 @@ enum err partition_append_internal(struct partition *p, uint8_t *at, size_t n, i
 	batch_stamp(at, at, p->replica.log_end, p->replica.leader_epoch);
 	if (batch_view(&b.view, at, (int64_t)n) != BATCH_OK || (int64_t)n > OWN_BYTES_MAX)
 		return ERR_LIMIT;
-	if (!space_admits_append(p))
+	if (!space_admits_append(p)) {
+		suspects_note_refusal(p, OUTAGE_NO_SPACE);
 		return ERR_NOSPACE;
+	}
 	if ((e = partition_know_producers(p)) || (e = append_queue_write(p, &b, 1))) {
 		if (!partition_note_full(p, e))
 			partition_fail(p, e);
+		else if (e != ERR_PENDING)
+			suspects_note_refusal(p,
+					      e == ERR_NOFILES ? OUTAGE_NO_FILES : OUTAGE_NO_SPACE);
 		return e;
 	}
 	*end = plog_end(p->log);

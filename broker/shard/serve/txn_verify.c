@@ -13,6 +13,7 @@ struct gate { /* freed with the answer to its question */
 	struct list line;    /* struct txn_verify_waiter, in the order in which they came */
 	bool is_stale;       /* the producer's transaction was ended meanwhile */
 	bool is_open;        /* the line passes */
+	int64_t asked_ms;
 	size_t id_n, id_cap;
 	char *id; /* the transactional id */
 	char topic[256];
@@ -99,6 +100,7 @@ static void ask(struct gate *g)
 		memcpy(g->id, id.at, id.n);
 	g->id_n = id.n;
 	g->is_stale = false;
+	g->asked_ms = env_mono_ms(g->p->shard->env);
 	g->question =
 		(struct txn_verify_request){ .transactional_id = { g->id ? g->id : "", g->id_n },
 					     .topic = { g->topic, g->p->topic.n },
@@ -129,6 +131,14 @@ static void answered(struct txn_verify_request *q, enum kerr e)
 		gone(g);
 }
 
+/* Without the coordinators' topic, the client cannot have begun a transaction. */
+static bool is_coordinator_at_fault(const struct gate *g, enum kerr e)
+{
+	return (e == KERR_COORDINATOR_NOT_AVAILABLE || e == KERR_NOT_COORDINATOR ||
+		e == KERR_COORDINATOR_LOAD_IN_PROGRESS) &&
+	       image_topic_named(g->p->shard->image, STR("__transaction_state"));
+}
+
 /* An append may fail, and with it the partition be let go: then txn_verify_close has emptied the
  * line. */
 static void pass_line(struct gate *g, enum kerr e)
@@ -136,6 +146,9 @@ static void pass_line(struct gate *g, enum kerr e)
 	int16_t epoch = g->question.producer_epoch;
 	struct txn_verify_waiter *w;
 
+	if (is_coordinator_at_fault(g, e))
+		suspects_note_failure(
+			g->p, (struct outage){ OUTAGE_UNVERIFIED, .since_ms = g->asked_ms });
 	g->is_open = true;
 	while ((w = LIST_FIRST(&g->line, struct txn_verify_waiter, node)) && w->epoch == epoch) {
 		list_remove(&w->node);

@@ -13,6 +13,7 @@
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/tasks/retention.h"
 #include "broker/shard/tasks/scrubbing.h"
+#include "broker/shard/tasks/service_check.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/tasks/file_checks.h"
 #include "common/base/log.h"
@@ -126,6 +127,8 @@ static void on_care_timer(void *arg)
 {
 	struct shard *s = arg;
 
+	if (s->care_pass.slot == 0)
+		service_check_run(s);
 	if ((s->care_pass.slot > 0 || begin_turn(s)) && pass_some(&s->care_pass, s, care, NULL)) {
 		timer_after_ms(s->env, &s->care_timer, 1);
 		return;

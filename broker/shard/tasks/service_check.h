@@ -1,0 +1,17 @@
+/* service_check.h - the health checks "writes", "commits" and "serving": what happens to the
+ * requests for the partitions that this broker leads.
+ *
+ * Each shard checks its suspects (partition/suspects.h) and publishes a summary.  Shard 0 reports
+ * the summaries, and names a shard that has stopped checking.  A write to a coordinator's partition
+ * counts as a commit. */
+#pragma once
+#include "broker/shard/base/shard.h"
+#include "common/meta/health/findings.h"
+
+void service_check_init(struct shard *);
+void service_check_stop(struct shard *);
+void service_check_free(struct shard *); /* after the partitions */
+void service_check_run(struct shard *);  /* about once a second */
+/* New metadata may have ended a problem, which health then should not show beside it. */
+void service_check_note_image(struct shard *);
+void service_check_report(struct broker *, struct arena *, Weir__NodeFindings *); /* on shard 0 */
