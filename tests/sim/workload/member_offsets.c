@@ -96,7 +96,9 @@ static struct str metadata(const struct member *m, int64_t offset)
 static bool is_lowered_to_cut(const struct cluster *c, int t, int32_t i, int64_t committed,
 			      int64_t offset)
 {
-	const struct image_partition *p = cluster_decided(c, &c->topic[t], i);
+	/* Not cluster_decided, which knows no cuts while no controller is active. */
+	const struct image_topic *topic = image_topic_by_id(c->decided, c->topic[t].id);
+	const struct image_partition *p = topic ? image_partition(topic, i) : NULL;
 
 	return c->topic[t].is_unclean && p && offset < committed &&
 	       offset >= log_cuts_lower(&p->cuts, 0, committed);
