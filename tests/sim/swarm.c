@@ -542,6 +542,7 @@ void swarm_run(const struct swarm *s, const struct schedule *faults, struct clus
 	c->is_quiet = true;
 	full_disks_settle(s, c);
 	come_together(s, c);
+	health_watch_await_all_clear(c);
 	come_to_rest(s, c);
 	check_end(c);
 }

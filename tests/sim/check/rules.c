@@ -95,6 +95,8 @@ static const struct rule rules[] = {
 	{ 88, "without faults, a share group finishes all records" },
 	/* disks: disk_cache.c */
 	{ 91, "a shard uses only cached pages, and neither syncs nor changes a directory" },
+	{ 92, "health does not say ok while requests fail for 10 s" },
+	{ 93, "health says ok within 30 s after the faults" },
 };
 
 const struct rule *rule_find(int number)

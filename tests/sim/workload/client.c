@@ -256,6 +256,7 @@ static void on_frame(void *arg, struct conn *conn, struct buf *frame)
 	if (e || correlation != q->correlation || reader_left(&r) > 0)
 		story_fail(EXIT_SAFETY, "broker %d: a reply to %s version %d is malformed",
 			   to->broker + 1, q->api->name, q->version);
+	health_watch_note_response(to->client, to->broker, q->api->key, reply);
 	q->done(q->arg, ERR_OK, reply);
 	mem_free(q);
 	arena_fini(&arena);
@@ -288,6 +289,7 @@ static void fail_all(struct client_conn *to, enum err why)
 		struct ask *q = LIST_FIRST(&failed, struct ask, node);
 
 		list_remove(&q->node);
+		health_watch_note_response(to->client, to->broker, q->api->key, NULL);
 		q->done(q->arg, why, NULL);
 		mem_free(q);
 	}

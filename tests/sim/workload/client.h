@@ -6,6 +6,7 @@
 #pragma once
 #include "common/base/arena.h"
 #include "kafka/apis.h"
+#include "tests/sim/check/health_watch.h"
 #include "tests/sim/world/cluster.h"
 
 #define ASK_TIMEOUT_US 3000000
@@ -32,6 +33,8 @@ struct client {
 	int32_t epoch[SIM_TOPICS_MAX][SIM_PARTITIONS_MAX]; /* of that leader; never goes back */
 	struct uuid id[SIM_TOPICS_MAX]; /* of the topics that it knows */
 	bool is_asking, is_stale;
+	bool is_health_witness; /* for health_watch.h; no fault kills or pauses this client */
+	struct failure_streak streaks[SERVICES][SIM_BROKERS_MAX];
 	struct timer tick; /* asks that took too long, metadata that is due */
 	void (*on_news)(void *arg); /* leaders may have changed */
 	void (*on_topic)(void *arg, int topic); /* another topic has the name; may be NULL */

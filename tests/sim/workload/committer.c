@@ -149,6 +149,7 @@ struct client *committer_new(struct cluster *cluster, const char *name, int topi
 	client_init(&k->client, cluster, name);
 	k->client.arg = k;
 	k->client.is_idle = is_idle;
+	k->client.is_health_witness = true;
 	k->topic = &cluster->topic[topic];
 	timer_init(&k->next, on_next, k);
 	actor_do(&k->client.machine->actor[0], on_start, k, NULL);

@@ -44,6 +44,7 @@ struct client *consumer_new(struct cluster *cluster, const char *name)
 
 	consumer_init(c, cluster, name);
 	c->client.is_idle = is_idle;
+	c->client.is_health_witness = true;
 	actor_do(&c->client.machine->actor[0], on_start, c, NULL);
 	return &c->client;
 }

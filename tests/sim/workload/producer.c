@@ -91,6 +91,7 @@ struct client *producer_new(struct cluster *cluster, const char *name,
 	client_init(&p->client, cluster, name);
 	p->client.on_news = on_news;
 	p->client.arg = p;
+	p->client.is_health_witness = true;
 	p->client.is_idle = is_idle;
 	timer_init(&p->next, on_next, p);
 	timer_init(&p->retry, on_retry, p);

@@ -48,7 +48,7 @@ extern const struct scene recovery_scenes[], min_isr_scenes[], election_scenes[]
 	producer_scenes[], compaction_scenes[], group_scenes[], transaction_scenes[],
 	power_scenes[], restore_scenes[], offset_scenes[], clock_scenes[], full_disk_scenes[];
 extern const struct scene history_scenes[], isolation_scenes[], share_scenes[], load_scenes[],
-	journal_scenes[], missing_dir_scenes[];
+	journal_scenes[], missing_dir_scenes[], health_scenes[];
 
 bool scene_is(const char *name); /* one of them, "@7" or not behind it */
 void scene_play(const char *name, bool is_loud);

@@ -16,16 +16,16 @@
 #define NAME_BYTES 128
 
 static const struct scene *const tables[] = {
-	recovery_scenes,   min_isr_scenes,      election_scenes,    eligible_scenes,
-	reassign_scenes,   truncation_scenes,   epoch_scenes,       isr_scenes,
-	watermark_scenes,  storage_scenes,      moves_scenes,       regression_scenes,
-	shutdown_scenes,   quorum_scenes,       silent_scenes,      producer_scenes,
-	compaction_scenes, group_scenes,        transaction_scenes, power_scenes,
-	restore_scenes,    offset_scenes,       clock_scenes,       full_disk_scenes,
-	history_scenes,    trash_scenes,        isolation_scenes,   mirror_scenes,
-	share_scenes,      load_scenes,         journal_scenes,     missing_dir_scenes,
-	slow_scenes,       housekeeping_scenes, task_scenes,        slow_disk_scenes,
-	cold_read_scenes,  discard_scenes,      append_scenes,
+	recovery_scenes,   min_isr_scenes,    election_scenes,     eligible_scenes,
+	reassign_scenes,   truncation_scenes, epoch_scenes,        isr_scenes,
+	watermark_scenes,  storage_scenes,    moves_scenes,        regression_scenes,
+	shutdown_scenes,   quorum_scenes,     silent_scenes,       producer_scenes,
+	compaction_scenes, group_scenes,      transaction_scenes,  power_scenes,
+	restore_scenes,    offset_scenes,     clock_scenes,        full_disk_scenes,
+	history_scenes,    trash_scenes,      isolation_scenes,    mirror_scenes,
+	share_scenes,      load_scenes,       journal_scenes,      missing_dir_scenes,
+	health_scenes,     slow_scenes,       housekeeping_scenes, task_scenes,
+	slow_disk_scenes,  cold_read_scenes,  discard_scenes,      append_scenes,
 };
 
 static bool play_in(uint64_t seed, int step, const struct scene *, bool is_loud);
