@@ -3,6 +3,7 @@
  * The controller keeps the broker fenced, despite its heartbeats and restarts. */
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
+#include "controller/cli/model/health.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/restart.h"
@@ -41,9 +42,18 @@ static int look(struct change *c, const struct view *v)
 static int check_harm(const struct change *c, const struct view *v)
 {
 	struct restart_harm h = restart_harm(v, c->id);
+	struct health_facts facts = health_get_facts(c->cli, v);
+	const char *gap = evidence_assess_brokers(&c->cli->mem, &facts, c->id).gap;
 
-	if (!c->held || cli_switch(c->cli, "allow-unavailable") || h.below + h.offline == 0)
+	if (!c->held || cli_switch(c->cli, "allow-unavailable") ||
+	    (!gap && h.below + h.offline == 0))
 		return CLI_OK;
+	if (h.below + h.offline == 0)
+		return cli_fail(
+			c->cli, CLI_UNREACHABLE,
+			"it is unknown whether the other brokers can replace broker %d: %s; see "
+			"weir cluster health, or add --allow-unavailable to fence it anyway",
+			c->id, gap);
 	return cli_fail(c->cli, CLI_UNSAFE,
 			"fencing broker %d would leave %d partitions without a leader and %d below "
 			"min.insync.replicas; list them with weir cluster can-restart %d, or add "
@@ -120,7 +130,7 @@ static int change(struct cli *cli, bool held)
 	struct change c = { .cli = cli, .held = held };
 	const char *is = held ? "held" : "up";
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = health_load_view(cli, &v);
 
 	if (code)
 		return code;

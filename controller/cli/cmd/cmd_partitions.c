@@ -81,7 +81,11 @@ static int cmd_partitions_list(struct cli *cli)
 
 int cmd_isr_list(struct cli *cli)
 {
-	return list_partitions(cli, "IsrList", cli_switch(cli, "shrunk"));
+	int code = list_partitions(cli, "IsrList", cli_switch(cli, "shrunk"));
+
+	if (cli_switch(cli, "shrunk"))
+		link_require_controller(cli);
+	return code;
 }
 
 /* ---- partitions describe --------------------------------------------------------------------- */

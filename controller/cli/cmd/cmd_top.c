@@ -315,7 +315,7 @@ static int once(struct cli *cli)
 		print_json(&t, &h);
 	}
 	view_fini(&v);
-	return h.worst == GRADE_UNKNOWN ? CLI_FAILED : CLI_OK;
+	return h.evidence[SOURCE_BROKERS].gap ? CLI_FAILED : CLI_OK;
 }
 
 /* With --watch we are run again and again by watch.c; on a terminal that is what was meant. */

@@ -2,6 +2,7 @@
 #include "tests/unit/cli/goldenworld.h"
 #include "cluster/saved.pb-c.h"
 #include "common/base/arena.h"
+#include "common/meta/health/findings.h"
 #include "common/meta/image.h"
 #include "tests/lib/test.h"
 
@@ -247,6 +248,9 @@ static Weir__BrokerCondition *condition_of(struct world *w, int32_t broker)
 	weir__broker_condition__init(c);
 	c->has_files = c->has_files_max = true;
 	c->files_max = 896;
+	c->findings = findings_new(&w->mem);
+	for (enum node_check check = CHECK_WRITES; check <= CHECK_COMMITS; check++)
+		findings_add(&w->mem, c->findings, check, GRADE_OK, "none has failed");
 	c->files = broker == 2 ? 896 : 40;
 	c->dirs = make(w, 2 * sizeof(*c->dirs));
 	for (int i = 0; i < broker; i++) {
