@@ -6,6 +6,7 @@
 #include "kafka/fetch.h"
 #include "kafka/find_coordinator.h"
 #include "kafka/init_producer_id.h"
+#include "kafka/offset_fetch.h"
 #include "kafka/produce.h"
 #include "kafka/weir_compaction.h"
 #include "kafka/weir_storage.h"
@@ -170,7 +171,8 @@ static struct rule rule_of_data(const struct req *q)
 		     .part = ON(WRITE, TOPIC, "topic_data"), .answers = "responses");
 	case API_FETCH: /* consumers: fetch_plan.c, for a session remembers topics */
 		if (is_follower(q))
-			RULE(.whole = { CLUSTER(CLUSTER_ACTION) });
+			RULE(.whole = { CLUSTER(CLUSTER_ACTION) }, .part = OF_PARTS("topics"),
+			     .answers = "responses");
 		break;
 	case API_LIST_OFFSETS: RULE(.part = ON(DESCRIBE, TOPIC, "topics"), .answers = "topics");
 	case API_DELETE_RECORDS: RULE(.part = ON(DELETE, TOPIC, "topics"), .answers = "topics");
@@ -232,6 +234,9 @@ static struct rule rule_of_groups(const struct req *q)
 		RULE(.whole = { ON(READ, GROUP, "group_id") }, .part = ON(READ, TOPIC, "topics"),
 		     .answers = "topics");
 	case API_OFFSET_FETCH: /* from version 8 the topics of each group: offsets.c */
+		if (q->head.api_version < 2) /* it names its topics, and only they have errors */
+			RULE(.whole = { ON(DESCRIBE, GROUP, "group_id") },
+			     .part = ON(DESCRIBE, TOPIC, "topics"), .answers = "topics");
 		if (q->head.api_version < 8)
 			RULE(.whole = { ON(DESCRIBE, GROUP, "group_id") },
 			     .part = ON(DESCRIBE, TOPIC, "topics"), .answers = "topics",
@@ -281,7 +286,9 @@ static struct rule rule_of_share_groups(const struct req *q)
 		RULE(.whole = { ON(READ, GROUP, "group_id") });
 	case API_DESCRIBE_SHARE_GROUP_OFFSETS:
 		RULE(.part = ON(DESCRIBE, GROUP, "groups"), .answers = "groups");
-	default: RULE(.whole = { CLUSTER(CLUSTER_ACTION) });
+	default:
+		RULE(.whole = { CLUSTER(CLUSTER_ACTION) }, .part = OF_PARTS("topics"),
+		     .answers = "results");
 	}
 }
 
@@ -467,6 +474,17 @@ static struct asked asked_of(const struct req *q, const struct need *n,
 	return a;
 }
 
+/* As in Kafka, a caller that may describe a topic learns that there is none to delete. */
+static struct refusal explain_denial(struct req *q, enum acl_op op, const struct asked *a)
+{
+	if (q->head.api_key == API_DELETE_TOPICS && q->image &&
+	    !image_topic_named(q->image, a->name) &&
+	    authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, a->name))
+		return (struct refusal){ KERR_UNKNOWN_TOPIC_OR_PARTITION,
+					 str_of(kerr_text(KERR_UNKNOWN_TOPIC_OR_PARTITION)) };
+	return authz_refusal(q, op, a->type, a->told);
+}
+
 struct withheld *authz_rules_withhold(struct req *q, const struct schema *s, void *message,
 				      const struct need *n)
 {
@@ -494,7 +512,7 @@ struct withheld *authz_rules_withhold(struct req *q, const struct schema *s, voi
 			w->why = ARENA_NEW(q, struct refusal, p.n - i);
 		}
 		memcpy(w->parts.at + (size_t)w->parts.n * p.size, part, p.size);
-		w->why[w->parts.n++] = authz_refusal(q, n->op, a.type, a.told);
+		w->why[w->parts.n++] = explain_denial(q, n->op, &a);
 	}
 	schema_parts_cut(s, message, n->field, kept);
 	return w;
@@ -553,6 +571,14 @@ bool authz_rules_may_see(void *arg, const struct schema_parts *p, const void *pa
 	return str_null(a.name) || authz_allows(s->q, s->op, s->type, a.name);
 }
 
+/* An offset of -1 would read as "nothing was committed". */
+static void clear_denied_groups(struct offset_fetch_response *out)
+{
+	for (int32_t i = 0; i < out->n_groups; i++)
+		if (out->groups[i].error_code == KERR_GROUP_AUTHORIZATION_FAILED)
+			out->groups[i].n_topics = 0;
+}
+
 void authz_rules_complete(struct req *q)
 {
 	struct rule r = rule_of(q);
@@ -565,5 +591,7 @@ void authz_rules_complete(struct req *q)
 	if (!q->withheld)
 		return;
 	authz_rules_give_back(q, q->wire->response, q->out, r.answers, q->withheld);
+	if (q->head.api_key == API_OFFSET_FETCH)
+		clear_denied_groups(q->out);
 	close_silent(q);
 }

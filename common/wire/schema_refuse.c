@@ -181,6 +181,8 @@ static void fill(const struct schema *s, uint8_t *to, const struct schema_parts 
 		const struct schema_row *row = &s->rows[i];
 		const struct schema_row *same = find(p->row->sub, str_of(row->name));
 
+		if (!same && strcmp(row->name, "partition_index") == 0) /* Fetch */
+			same = find(p->row->sub, STR("partition"));
 		if (row->is_array && row->kind == KIND_STRUCT)
 			fill_array(row, to, p, part, why, a);
 		else if (same && same->kind == row->kind && !row->is_array && !same->is_array &&

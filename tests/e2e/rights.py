@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send
 from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
-from lib.msg import call
+from lib.msg import APIS, call
 
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
@@ -127,6 +127,46 @@ def a_group_finds_its_offsets_in_every_version():
                 got = {t: (p["committed_offset"], p["error_code"]) for t, p in got.items()}
                 want = {"open": (3, 0), **({"secret": (-1, NOT_TOPIC)} if topics else {})}
                 expect_eq(got, {ids[t] if version == 10 else t: p for t, p in want.items()}, f"version {version}, {topics}")
+
+
+def fill_request(fields, version, topic_id):
+    """Gives every array one element, and every name and id that of topic t."""
+    def make_value(f):
+        if f.kind == "struct":
+            return fill_request(f.fields, version, topic_id)
+        return {"str": "t", "uuid": topic_id, "bytes": b"", "records": b"", "bool": False}.get(f.kind, int("session" not in f.name))
+    return {f.name: [make_value(f)] if f.is_array else make_value(f) for f in fields if version in f.has and f.tag is None}
+
+
+# These need no ACL, or leave out what the caller may not see.
+NEVER_DENIED = re.compile("ApiVersions|Sasl.*|.*DelegationToken|.*Telemetry.*|DescribeCluster|ListGroups|ListTransactions")
+
+
+@test
+def every_denied_request_has_an_error():
+    with Cluster(1, conf=ON) as c:
+        administer(c, "topics", "create", "t")
+        administer(c, "acls", "allow", "ANONYMOUS", "describe", "topics/*")
+        topic_id = call(c, "Metadata", 12, topics=None)["topics"][0]["topic_id"]
+
+        def delete_topics():
+            return {r["name"]: r["error_code"] for r in call(c, "DeleteTopics", 5, topic_names=["t", "missing"])["responses"]}
+        expect_eq(delete_topics(), {"t": NOT_TOPIC, "missing": 3}, "deleting with Describe only")
+        administer(c, "acls", "remove", "ANONYMOUS", "describe", "topics/*")
+        expect_eq(delete_topics(), {"t": NOT_TOPIC, "missing": NOT_TOPIC}, "deleting without any ACL")
+
+        offered = {a["api_key"]: range(a["min_version"], a["max_version"] + 1) for a in call(c, "ApiVersions", 0)["api_keys"]}
+        offered[0] = offered[0][3:]    # as in Kafka, Produce 0 to 2 are announced but not served
+        responses = {}
+        for api, (sides, key, _) in APIS.items():
+            for version in () if NEVER_DENIED.fullmatch(api) else offered.get(key, ()):
+                request = fill_request(sides["request"], version, bytes(16) if api == "Metadata" else topic_id)
+                responses[api, version] = call(c, api, version, **request)
+        silent = [request for request, got in responses.items() if not re.search(r"error_code': (29|30|31|53)\b", str(got))]
+        # These two versions have no field for it, in Kafka too.
+        expect_eq(silent, [("DescribeLogDirs", version) for version in (1, 2)], "responses without an authorization error")
+        expect_eq(responses["OffsetFetch", 9]["groups"][0]["topics"], [], "the topics of a forbidden group")
+        expect_eq(responses["Fetch", 6]["responses"][0]["partitions"][0]["partition_index"], 1, "a follower's partition")
 
 
 @test
