@@ -11,6 +11,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.history import Load, equal_replicas
+from lib.msg import call
 from lib.wire import Reader, array, ask, compact, set_config
 
 STORAGE_ERROR, DIR_NOT_FOUND, NOT_AVAILABLE = 56, 57, 9
@@ -160,6 +161,11 @@ def what_cannot_be_moved_is_refused():
         expect_eq(move(c, 1, "/nowhere", "t", [0]), {0: DIR_NOT_FOUND}, "errors")
         expect_eq(move(c, 3, dirs[3][1], "t", [0]), {0: NOT_AVAILABLE}, "errors")
         expect_eq(move(c, 1, dirs[1][1], "t", [7]), {7: 3}, "errors")
+        wishes = [{"path": path, "topics": [{"name": name, "partitions": [7 + n]} for name in ("t", "")]}
+                  for n, path in enumerate((dirs[1][1], "/nowhere"))]
+        expect_eq([(r["topic_name"], [(p["partition_index"], p["error_code"]) for p in r["partitions"]])
+                   for r in call(c, "AlterReplicaLogDirs", 2, dirs=wishes)["results"]],
+                  [("t", [(7, 3), (8, DIR_NOT_FOUND)]), ("", [(7, 3), (8, DIR_NOT_FOUND)])], "one result for each topic")
         move(c, 1, dirs[1][1], "coming", range(4))
         c.create("coming", [[1]] * 4)
         wait_for(lambda: all(hosted(c, 1, dirs[1][1], "coming", n) for n in range(4)), 20, "replicas where asked for")

@@ -12,25 +12,67 @@
 #include "common/base/text.h"
 #include "kafka/alter_replica_log_dirs.h"
 
-static void fill(struct req *, struct fanout *, const struct alter_replica_log_dirs_request_dir *,
-		 int *at);
+struct topic_move { /* one topic of one directory in the request */
+	const struct alter_replica_log_dirs_request_topic *topic;
+	struct alter_replica_log_dirs_response_result *result;
+	int dir;
+	enum kerr error;
+};
+
+static void fill(struct req *, struct fanout *, const struct topic_move *);
 static enum kerr find_dir(const struct broker *, struct str path, int *dir);
 static void answer(struct query_op *, struct partition *);
 static void done(struct req *, struct query_op *);
 
+/* A topic has one result, also if its partitions go to several directories. */
+static void allocate_results(struct req *q, struct topic_move *v, int32_t n)
+{
+	struct alter_replica_log_dirs_response *out = q->out;
+	struct strmap by_name;
+
+	out->results = schema_new(&alter_replica_log_dirs_response_result_schema, &q->arena, n);
+	strmap_init(&by_name, prng_u64(&q->shard->env->prng));
+	for (int32_t i = 0; i < n; i++) {
+		v[i].result = strmap_find(&by_name, v[i].topic->name);
+		if (!v[i].result) {
+			v[i].result = &out->results[out->n_results++];
+			v[i].result->topic_name = v[i].topic->name;
+			strmap_put(&by_name, v[i].topic->name, v[i].result);
+		}
+		v[i].result->n_partitions += v[i].topic->n_partitions;
+	}
+	strmap_fini(&by_name);
+	for (int32_t i = 0; i < out->n_results; i++) {
+		struct alter_replica_log_dirs_response_result *r = &out->results[i];
+
+		r->partitions = schema_new(&alter_replica_log_dirs_response_partition_schema,
+					   &q->arena, r->n_partitions);
+		r->n_partitions = 0;
+	}
+}
+
 enum api_ret handle_alter_replica_log_dirs(struct req *q)
 {
 	const struct alter_replica_log_dirs_request *in = q->in;
-	struct alter_replica_log_dirs_response *out = q->out;
 	struct fanout *f = fanout_new(q);
-	int at = 0;
+	struct topic_move *v;
+	int32_t n = 0;
 
 	for (int32_t i = 0; i < in->n_dirs; i++)
-		out->n_results += i32_max(in->dirs[i].n_topics, 0);
-	out->results = schema_new(&alter_replica_log_dirs_response_result_schema, &q->arena,
-				  out->n_results);
-	for (int32_t i = 0; i < in->n_dirs; i++)
-		fill(q, f, &in->dirs[i], &at);
+		n += i32_max(in->dirs[i].n_topics, 0);
+	v = ARENA_NEW(q, struct topic_move, n);
+	for (int32_t i = 0, at = 0; i < in->n_dirs; i++) {
+		int dir = -1;
+		enum kerr e = find_dir(q->shard->broker, in->dirs[i].path, &dir);
+
+		if (!authz_authorize_cluster(q, ACL_ALTER))
+			e = KERR_CLUSTER_AUTHORIZATION_FAILED;
+		for (int32_t j = 0; j < in->dirs[i].n_topics; j++)
+			v[at++] = (struct topic_move){ &in->dirs[i].topics[j], NULL, dir, e };
+	}
+	allocate_results(q, v, n);
+	for (int32_t i = 0; i < n; i++)
+		fill(q, f, &v[i]);
 	return fanout_go(f, answer, done);
 }
 
@@ -41,36 +83,26 @@ static bool has_replica(const struct broker *b, const struct image_topic *t, int
 	return p && image_ids_has(&p->replicas, b->conf->node_id);
 }
 
-/* One result per directory and topic, in the order of the request. */
-static void fill(struct req *q, struct fanout *f,
-		 const struct alter_replica_log_dirs_request_dir *in, int *at)
+static void fill(struct req *q, struct fanout *f, const struct topic_move *m)
 {
-	struct alter_replica_log_dirs_response *out = q->out;
-	int dir = -1;
-	enum kerr e = find_dir(q->shard->broker, in->path, &dir);
+	struct alter_replica_log_dirs_response_result *r = m->result;
+	const struct image_topic *t = api_topic(q, r->topic_name, (struct uuid){ { 0 } });
 
-	if (!authz_authorize_cluster(q, ACL_ALTER))
-		e = KERR_CLUSTER_AUTHORIZATION_FAILED;
-	for (int32_t i = 0; i < in->n_topics; i++) {
-		struct alter_replica_log_dirs_response_result *r = &out->results[(*at)++];
-		const struct image_topic *t =
-			api_topic(q, in->topics[i].name, (struct uuid){ { 0 } });
-		r->topic_name = in->topics[i].name;
-		r->n_partitions = in->topics[i].n_partitions;
-		r->partitions = schema_new(&alter_replica_log_dirs_response_partition_schema,
-					   &q->arena, r->n_partitions);
-		for (int32_t j = 0; j < r->n_partitions; j++) {
-			struct alter_replica_log_dirs_response_partition *p = &r->partitions[j];
-			p->partition_index = in->topics[i].partitions[j];
-			p->error_code = (int16_t)e;
-			if (e == KERR_NONE && !has_replica(q->shard->broker, t, p->partition_index))
-				disk_choices_prefer(q->shard->broker->disk_choices, r->topic_name,
-						    p->partition_index, dir);
-			if (e == KERR_NONE && !(t && image_partition(t, p->partition_index)))
-				p->error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;
-			if (p->error_code == KERR_NONE)
-				fanout_add(f, t->id, p->partition_index, p)->in[0] = dir;
-		}
+	for (int32_t i = 0; i < m->topic->n_partitions; i++) {
+		struct alter_replica_log_dirs_response_partition *p =
+			&r->partitions[r->n_partitions++];
+
+		p->partition_index = m->topic->partitions[i];
+		p->error_code = (int16_t)m->error;
+		if (m->error != KERR_NONE)
+			continue;
+		if (!has_replica(q->shard->broker, t, p->partition_index))
+			disk_choices_prefer(q->shard->broker->disk_choices, r->topic_name,
+					    p->partition_index, m->dir);
+		if (t && image_partition(t, p->partition_index))
+			fanout_add(f, t->id, p->partition_index, p)->in[0] = m->dir;
+		else
+			p->error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;
 	}
 }
 
