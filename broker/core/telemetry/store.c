@@ -137,6 +137,21 @@ static void expire_series(struct metrics_store *store, struct client_instance *i
 	strmap_fini(&old);
 }
 
+/* A push beyond the limit was cut short, so the series that it lacks may have had new values. */
+static void remove_unconfirmed(struct metrics_store *store, struct client_instance *in,
+			       const struct telemetry_samples *samples, int64_t now_ms)
+{
+	STRMAP_FOR (slot, &in->series)
+		((struct series *)slot->value)->expires_ms = now_ms;
+	for (int32_t i = 0; i < samples->n; i++) {
+		struct series *s = strmap_find(&in->series, samples->v[i].key);
+
+		if (s)
+			s->expires_ms = in->expires_ms;
+	}
+	expire_series(store, in, now_ms);
+}
+
 /* ---- instances ------------------------------------------------------------------------------- */
 
 static struct client_instance *find_instance(const struct metrics_store *store,
@@ -243,6 +258,8 @@ void metrics_store_add(struct metrics_store *store, const struct telemetry_clien
 	}
 	to = in->group_id_text;
 	in->group_id = copy_text(&to, samples->group_id);
+	if (samples->dropped[DROP_SERIES] > 0)
+		remove_unconfirmed(store, in, samples, now_ms);
 	for (int32_t i = 0; i < samples->n; i++)
 		add_sample(store, in, &samples->v[i], now_ms);
 	file_instance(store, in);

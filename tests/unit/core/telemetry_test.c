@@ -501,6 +501,20 @@ TEST(series_of_a_client_and_names_are_limited)
 	end_rig(&r);
 }
 
+TEST(a_push_beyond_the_limit_leaves_no_stale_value)
+{
+	struct rig r;
+
+	begin_rig(&r, "*");
+	push_many(&r, 5005, 1000, NULL);
+	EXPECT_Z(show_series(&r, "6004"), "kafka_client_6004{}=1");
+	push_many(&r, 5000, 1005, NULL);
+	EXPECT_Z(show_series(&r, "6004"), "none");
+	EXPECT_Z(show_series(&r, "5000"), "kafka_client_5000{}=1");
+	EXPECT(r.registry.store.n_series == 1000 && r.registry.store.dropped[DROP_SERIES] == 5);
+	end_rig(&r);
+}
+
 TEST(series_of_a_broker_are_limited_in_number_and_bytes)
 {
 	char long_text[500] = "";
