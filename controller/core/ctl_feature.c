@@ -5,6 +5,8 @@
 #include "controller/core/decide.h"
 
 #define UPDATES_MAX 100
+#define RELEASE_HINT                                                                               \
+	" Instead of --release-version, give the other features with --feature NAME=LEVEL."
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE, UNSAFE_DOWNGRADE };
 
@@ -95,14 +97,13 @@ static struct kerr_why check(struct ctl_result *r, const Weir__FeatureUpdate *u,
 		return because(r, KERR_INVALID_UPDATE_VERSION,
 			       "The controller does not support the given upgrade type %d.",
 			       u->upgrade_type);
-	/* A feature that Weir lacks stays disabled; only a request to enable it by name fails. */
-	if (feature_is_unimplemented(str_of(u->name)) && (u->level == 0 || is_release))
+	if (feature_is_unimplemented(str_of(u->name)) && u->level == 0)
 		return (struct kerr_why){ KERR_NONE, NULL };
 	if (f == NULL)
 		return because(r, KERR_INVALID_UPDATE_VERSION,
 			       "Invalid update version %d for feature %s. The controller does not "
-			       "support this feature.",
-			       u->level, u->name);
+			       "support this feature.%s",
+			       u->level, u->name, is_release ? RELEASE_HINT : "");
 	if (u->level < f->min || u->level > f->max)
 		return because(r, KERR_INVALID_UPDATE_VERSION,
 			       "Invalid update version %d for feature %s. The controller only "

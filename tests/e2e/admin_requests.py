@@ -166,6 +166,8 @@ def a_failed_feature_update_has_a_top_level_error_in_every_version() -> None:
             expect_eq([r["error_code"] for r in (got, *got["results"])], [INVALID_UPDATE_VERSION] * (3 if version < 2 else 1),
                       f"errors of version {version}")
             expect("streams.version" in got["error_message"], got["error_message"])
+        release = call(c, "UpdateFeatures", 2, feature_updates=[*updates, {"feature": "kraft.version", "max_version_level": 1}])
+        expect(release["error_code"] == INVALID_UPDATE_VERSION and "--feature" in release["error_message"], str(release))
         changes = c.json("cluster", "features", "upgrade", "group.version", "metadata.version")["items"]
         expect_eq([(i["old"], i["new"], i["result"]) for i in changes], [(1, 1, "unchanged"), (30, 33, "changed")], "changes")
 

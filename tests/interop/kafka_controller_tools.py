@@ -83,8 +83,8 @@ def reassignments_features_loggers_and_controllers() -> None:
         run(CONFIGS, *defaults, "--describe", prints="log.cleaner.threads=2")
 
         run(FEATURES, *broker, "downgrade", "--release-version", "4.1")
-        run(FEATURES, *broker, "upgrade", "--release-version", "4.3")
-        run(FEATURES, *controller, "upgrade", "--release-version", "4.4")
+        run(FEATURES, *broker, "upgrade", "--release-version", "4.3", fails=True, prints="--feature NAME=LEVEL")
+        run(FEATURES, *controller, "upgrade", "--feature", "metadata.version=33", "--feature", "share.version=2")
         text = run(FEATURES, *broker, "describe", prints="metadata.version.*FinalizedVersionLevel: 4.4-IV2")
         expect("share.version" in text and "streams.version" not in text, text)
         run(FEATURES, *broker, "upgrade", "--feature", "streams.version=1", fails=True, prints="does not support this feature")
