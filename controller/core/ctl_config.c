@@ -52,6 +52,7 @@ static struct kerr_why finish_subscription(struct edit *);
 static bool apply_op(struct edit *, const Weir__AlterConfig *);
 static bool edit_list(struct edit *, struct override *, const Weir__AlterConfig *);
 static struct kerr_why check_touched(struct edit *);
+static struct kerr_why check_effects(const struct edit *);
 static struct kerr_why finish(struct edit *);
 static void write_differences(struct edit *);
 static struct kerr_why check_edit(const struct edit *, struct topic_conf);
@@ -460,7 +461,8 @@ static struct kerr_why finish(struct edit *e)
 	if (touched.code != KERR_NONE)
 		return touched;
 	topic_conf_of(fixed, view(e->r), -1, e->topic, &was);
-	if ((why = check_edit(e, was)).code != KERR_NONE ||
+	if ((why = check_effects(e)).code != KERR_NONE ||
+	    (why = check_edit(e, was)).code != KERR_NONE ||
 	    (why = check_required_configs(e)).code != KERR_NONE ||
 	    (why = check_copied_configs(e)).code != KERR_NONE)
 		return why;
@@ -510,6 +512,46 @@ static struct kerr_why explain_idle(struct edit *e, struct str name, const char 
 	return WHY(KERR_NONE, "%.*s is kept, but has no effect: %s", (int)name.n, name.at, excuse);
 }
 
+/* Tools send all configs of a resource to change one.  A value that an older version stored must
+ * not block them; but a request for that value alone must not look as if it took effect. */
+static bool is_carried_over(const struct edit *e, const struct override *o)
+{
+	if (!e->m->replace_all && e->m->n_configs == 1)
+		return false;
+	for (int32_t i = 0; i < e->n_now; i++)
+		if (str_eq(e->now[i].name, o->name))
+			return str_eq(e->now[i].value, o->value);
+	return false;
+}
+
+/* Whether a broker config without a row may be stored.  The default of an option that Weir lacks
+ * requests nothing. */
+static bool may_keep(const struct edit *e, const struct override *o, const char **excuse)
+{
+	const struct kafka_option *option = kafka_option_find(o->name);
+
+	return dynamic_conf_is_kept(o->name, excuse) || is_carried_over(e, o) ||
+	       (option != NULL && option->is_dynamic && option->status == KAFKA_IGNORED &&
+		kafka_option_is_default(option, o->value));
+}
+
+/* Refuses valid values that would not be applied to this resource. */
+static struct kerr_why check_effects(const struct edit *e)
+{
+	for (const struct override *o = e->v; o != e->v + e->n && !is_of_cluster(e); o++) {
+		const char *wrong;
+
+		if (!o->is_touched || str_null(o->value) || is_carried_over(e, o))
+			continue;
+		if (e->topic != NULL && (wrong = kafka_option_refuse_for_topic(o->name, o->value)))
+			return WHY(KERR_INVALID_CONFIG, "%s", wrong);
+		if (e->topic == NULL && (wrong = kafka_option_refuse_for_broker(o->name)))
+			return WHY(KERR_INVALID_CONFIG, "%.*s: %s", (int)o->name.n, o->name.at,
+				   wrong);
+	}
+	return (struct kerr_why){ KERR_NONE, NULL };
+}
+
 /* What was touched only: an override that an older version accepted must not block the next
  * change. */
 static struct kerr_why check_touched(struct edit *e)
@@ -539,7 +581,7 @@ static struct kerr_why check_touched(struct edit *e)
 			continue;
 		}
 		if (row == NULL && e->topic == NULL) {
-			if (!dynamic_conf_is_kept(e->v[i].name, &excuse))
+			if (!may_keep(e, &e->v[i], &excuse))
 				return WHY(KERR_INVALID_REQUEST,
 					   "%.*s cannot change while brokers run: %s",
 					   (int)e->v[i].name.n, e->v[i].name.at, excuse);

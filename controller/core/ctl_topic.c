@@ -16,6 +16,8 @@
 #include "controller/core/ctl_internal.h"
 #include "controller/core/ctl_mirror.h"
 #include "controller/core/decide.h"
+#include "common/meta/config/kafka_options.h"
+#include "common/meta/restoring.h"
 #include "common/meta/topic_names.h"
 
 /* 255, the longest file name, less "-12345" for the partition. */
@@ -77,6 +79,20 @@ static void only_validate(struct ctl_result *r, bool yes)
 
 /* ---- create ---------------------------------------------------------------------------------- */
 
+/* A topic from the trash or a backup keeps the configs that it had.  So does a mirror's copy, which
+ * does not pass here. */
+static struct kerr_why check_effects(struct ctl_result *r, const Weir__CreateTopic *m)
+{
+	const char *wrong = NULL;
+
+	if (m->restored || find_requested_config(m, RESTORE_CONFIG))
+		return fine;
+	for (size_t i = 0; i < m->n_configs && !wrong; i++)
+		wrong = kafka_option_refuse_for_topic(str_of(m->configs[i]->name),
+						      str_of(m->configs[i]->value));
+	return wrong ? WHY(KERR_INVALID_CONFIG, "%s", wrong) : fine;
+}
+
 /* A name asked for twice is refused both times, as Kafka does: nobody can tell which was meant. */
 void decide_create_topics(struct ctl_result *r, const struct ctl_cmd *cmd)
 {
@@ -98,6 +114,9 @@ void decide_create_topics(struct ctl_result *r, const struct ctl_cmd *cmd)
 		for (size_t j = 0; j < m->n_topics; j++)
 			if (j != i && str_eq(str_of(m->topics[j]->name), name))
 				w = WHY(KERR_INVALID_REQUEST, "Duplicate topic name.");
+		/* Applications create their topics at every start, and expect "already exists". */
+		if (w.code == KERR_NONE && !image_topic_named(r->ctl->image, name))
+			w = check_effects(r, m->topics[i]);
 		if (w.code == KERR_NONE)
 			w = create_topic(r, m->topics[i], &prng, placer, out->topics[i]);
 		fail(out->topics[i], w);

@@ -321,10 +321,13 @@ def defaults_of_all_brokers_change_at_run_time():
 @test
 def configs_that_kafka_lets_change_are_kept_and_said_to_have_no_effect():
     with Cluster(brokers=1) as c:
-        for name in (b"num.io.threads", b"background.threads", b"listeners", b"of.a.plugin"):
+        for name in (b"num.io.threads", b"background.threads", b"of.a.plugin"):
             error, why = increment(c, 4, b"1", (name, 0, b"7"))
             expect(error == 0 and b"has no effect" in why, f"{name}: {error} {why}")
             expect_eq(described(c, 4, b"1", 1)[name][0], (name, None if b"plugin" in name else b"7", OF_BROKER), name.decode())
+        for name in (b"listeners", b"cordoned.log.dirs", b"listener.name.plaintext.ssl.client.auth"):
+            error, why = increment(c, 4, b"1", (name, 0, b"7"))
+            expect(error == 42 and name in why, f"{name} is no tuning option: {error} {why}")
         shown = c.weir("configs", "get", "brokers/1", "num.io.threads")
         expect("restart" in shown.stderr, f"weir configs get: {shown.stderr}")
 

@@ -6,7 +6,7 @@ from typing import Any
 from confluent_kafka import KafkaError, Producer
 from confluent_kafka.admin import AdminClient, ConfigResource
 
-from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test
+from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 
 
 def describe_topic(c: Cluster, topic: str) -> dict[str, Any]:
@@ -52,6 +52,25 @@ def idle_configs_draw_a_warning_and_extensions_are_marked_read_only() -> None:
         expect_eq((shown["value"], shown["source"], shown["dynamic"]), ("fsync", "topic", True), "flush.ack in weir")
         c.weir("configs", "unset", "topics/t", "flush.ack")
         expect_eq(describe_topic(c, "t")["flush.ack"].value, "none", "flush.ack after it was unset")
+
+
+@test
+def tiered_storage_is_refused_but_a_topic_that_has_it_is_restored() -> None:
+    tiered = "remote.storage.enable=true"
+    with Cluster(brokers=1) as c:
+        refused = c.weir("topics", "create", "t", "--config", tiered, check=False)
+        expect(refused.returncode != 0 and "no tiered storage" in refused.stderr, refused.stderr)
+        # A restore's mark gives the topic that an earlier release would have created.
+        c.weir("topics", "create", "t", "--config", tiered, "--config", "internal.restore=done")
+        c.weir("configs", "unset", "topics/t", "internal.restore")
+        c.weir("topics", "create", "t", "--config", tiered, "--if-not-exists")
+        expect_eq(produce_record(c, "t", "none", 10), 0, "a record")
+        backup = f"{c.dir}/backup"
+        c.weir("backup", "create", backup)
+        for restore in (("topics", "undelete", "t"), ("backup", "restore", backup)):
+            c.weir("topics", "delete", "t", "--yes")
+            wait_for(lambda restore=restore: c.weir(*restore, check=False).returncode == 0, 60, f"{restore} to succeed")
+            expect_eq(describe_topic(c, "t")["remote.storage.enable"].value, "true", f"the config after {restore}")
 
 
 main()

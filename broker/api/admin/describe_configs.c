@@ -239,7 +239,7 @@ static bool is_wanted(const struct describe_configs_request_resource *in, struct
 	return in->n_configuration_keys <= 0;
 }
 
-/* What Kafka lets change while a broker runs can be changed here, too, if only to be kept. */
+/* A stored value without effect is described and not read-only, or tools could not delete it. */
 static void document(struct req *q, const struct conf_row *row, int8_t source,
 		     struct describe_configs_response_config *c)
 {
@@ -247,6 +247,8 @@ static void document(struct req *q, const struct conf_row *row, int8_t source,
 	bool is_set = source == CONFIG_OF_BROKER || source == CONFIG_OF_CLUSTER, is_kept;
 	const char *excuse = topic_conf_explain_idle(c->name, c->value);
 
+	if (!excuse && source == CONFIG_OF_BROKER)
+		excuse = kafka_option_refuse_for_broker(c->name);
 	if (excuse && in->include_documentation) {
 		c->documentation = arena_printf(&q->arena, "Kept, but without effect: %s.", excuse);
 		return;
@@ -260,8 +262,8 @@ static void document(struct req *q, const struct conf_row *row, int8_t source,
 		return;
 	}
 	is_kept = dynamic_conf_is_kept(c->name, &excuse);
-	c->read_only = row && !is_kept;
-	if (in->include_documentation && is_kept && is_set)
+	c->read_only = row && !is_kept && !is_set && !tls_option_is_named(c->name);
+	if (in->include_documentation && is_set)
 		c->documentation = arena_printf(&q->arena, "Kept, but without effect: %s.", excuse);
 	else if (in->include_documentation && row)
 		c->documentation = str_of(row->doc);

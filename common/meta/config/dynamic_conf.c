@@ -140,14 +140,13 @@ static bool is_secret(struct str name)
 	return false;
 }
 
-/* As in Kafka, a name that is known to be fixed is refused, unless it is a listener's, and an
- * unknown name may be a plug-in's. */
+/* Kafka's clients drop the remark in a successful response, so only harmless options are kept.  An
+ * unknown name may be a plug-in's, as in Kafka. */
 bool dynamic_conf_is_kept(struct str name, const char **excuse)
 {
 	const struct kafka_option *o = kafka_option_find(name);
-	bool is_kept = !o || o->is_dynamic || conf_split_scope(name, &(struct conf_scope){ 0 });
+	bool is_kept = (!o || o->is_tuning) && !is_secret(name);
 
-	is_kept = is_kept && !is_secret(name) && !(o && o->status == KAFKA_REFUSED);
 	if (o && o->why)
 		*excuse = o->why;
 	else if (o && o->status == KAFKA_CONTROLLER)

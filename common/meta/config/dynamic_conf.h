@@ -1,6 +1,6 @@
 /* dynamic_conf.h - options of a broker itself that may change while it runs.
  *
- * Besides these, every default of topics may (topic_conf.h).  Of what else Kafka lets change a
+ * Besides these, every default of topics may (topic_conf.h).  Of Kafka's other tuning options a
  * value is kept, without effect (dynamic_conf_is_kept).  A value is this
  * broker's dynamic config, else the cluster-wide one, else the broker's options file, else the
  * row's default.  The controller checks against the rows, brokers run on the values. */

@@ -23,6 +23,8 @@ struct kafka_option {
 	const char *also;  /* another value that ordinary files have and that needs no warning */
 	const char *why;   /* the reason, if it is ignored or refused */
 	bool is_dynamic;   /* it can be set while brokers run */
+	bool is_tuning;    /* a dynamic value is stored without effect, which endangers nothing */
+	bool is_cluster_wide; /* controllers apply it, so one broker's value has no effect */
 	bool is_secret;
 };
 extern const struct kafka_option kafka_broker_options[], kafka_group_options[];
@@ -36,6 +38,10 @@ const struct kafka_option *kafka_option_find_group(struct str name);
 bool kafka_option_is_default(const struct kafka_option *, struct str value);
 /* Whether the value of a broker config must not be shown.  An unknown one may be a password. */
 bool kafka_option_is_hidden(struct str key);
+/* Why a client may not set a topic's config to this valid value.  NULL: it may. */
+const char *kafka_option_refuse_for_topic(struct str name, struct str value);
+/* Why an option may not be set for a single broker.  NULL: it may. */
+const char *kafka_option_refuse_for_broker(struct str name);
 
 /* For conf_ask.  reader: KAFKA_BROKER or KAFKA_CONTROLLER.  is_shared: the other kind of node may
  * read the same file. */

@@ -4,7 +4,8 @@
  * `name` is the topic's config, its `alias` the broker option that gives the default.
  *
  * Every topic config of Kafka has a row, because a tool that copies topics loses all configs when
- * one is refused.  Those of tiered storage are idle: stored and shown, without effect. */
+ * one is refused.  Those of tiered storage are idle: stored and shown, without effect.  Only
+ * switching it on is refused (kafka_option_refuse_for_topic). */
 #include "common/meta/config/topic_conf.h"
 
 #include <stdio.h>
@@ -135,7 +136,7 @@ const struct conf_row topic_conf_rows[] = {
 	     "effect yet.",
 	     .is_idle = true),
 	BOOL("remote.storage.enable", NULL, remote_storage, "false",
-	     "Tiered storage. Accepted, without effect yet: all records stay on the brokers.",
+	     "Tiered storage. The value true is refused: all records stay on the brokers.",
 	     .is_idle = true),
 	I64("retention.bytes", "log.retention.bytes", retention_bytes, -1, MANY, "-1",
 	    "Delete the oldest segments of a partition larger than this; -1 no limit."),

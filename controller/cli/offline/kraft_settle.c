@@ -5,6 +5,7 @@
 #include "common/meta/config/dynamic_conf.h"
 #include "common/meta/features.h"
 #include "common/meta/config/group_conf.h"
+#include "common/meta/config/kafka_options.h"
 #include "common/meta/config/topic_conf.h"
 #include "controller/cli/offline/kraft.h"
 #include "common/meta/topic_names.h"
@@ -97,6 +98,10 @@ static enum err check_config(const struct image *from, const Weir__ConfigRecord 
 		return group_conf_check(name, value, why, cap);
 	if (c->resource_type == IMAGE_CLIENT_METRICS)
 		return check_subscription(image_subscription(from, str_of(c->resource)), why, cap);
+	if (c->resource[0] && (excuse = kafka_option_refuse_for_broker(name))) {
+		snprintf(why, cap, "%s", excuse);
+		return ERR_INVALID;
+	}
 	if (dynamic_conf_row(name))
 		return dynamic_conf_check(dynamic_conf_row(name), value, why, cap);
 	for (int i = 0; i < topic_conf_n_rows; i++)

@@ -9,6 +9,7 @@
 #include "broker/config/broker_conf.h"
 #include "common/base/text.h"
 #include "common/meta/config/group_conf.h"
+#include "common/meta/config/tls_options.h"
 #include "common/wire/kerr.h"
 #include "controller/server/options.h"
 #include "tests/lib/heard.h"
@@ -290,6 +291,32 @@ static void read_effective(const struct image *im, struct effective *out)
 			1);
 }
 
+/* The options that may succeed without effect: threads, buffers, metrics, timing, and details of
+ * tiered storage, which cannot be switched on.  Deliberately not read from the table. */
+static bool is_harmless(const char *name)
+{
+	static const char *const parts[] = { ".threads",
+					     "num.replica.fetchers",
+					     ".offload.enable",
+					     ".assignment.interval.ms",
+					     ".cached.buffer.",
+					     "metric.reporters",
+					     "sasl.login.refresh.",
+					     ".ticket.renew.",
+					     ".before.relogin",
+					     "local.retention.",
+					     "remote.copy.",
+					     "remote.log.",
+					     "remote.fetch.",
+					     "remote.list.",
+					     ".tiered." };
+
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+		if (strstr(name, parts[i]))
+			return true;
+	return false;
+}
+
 static void try_as_dynamic(const struct definition *d, void *arg)
 {
 	struct conf_row rows[BROKER_ROWS_MAX];
@@ -318,6 +345,9 @@ static void try_as_dynamic(const struct definition *d, void *arg)
 			      memcmp((char *)&before, (char *)&after, sizeof(before)) == 0))
 		FAIL("%s %s=%s: %d %s", d->resource, d->name, value, result->code,
 		     result->message ? result->message : "changes nothing, in silence");
+	if (!result->code && is_explained && strstr(result->message, "no effect") &&
+	    !is_harmless(d->name))
+		FAIL("%s %s succeeds without effect", d->resource, d->name);
 	if (d->mode[0] == 'f' && result->code != KERR_INVALID_REQUEST)
 		FAIL("%s is fixed in Kafka, and is stored here", d->name);
 	EXPECT_EQ(alter_config(w, type, resource, d->name, NULL)->code, KERR_NONE);
@@ -347,6 +377,125 @@ TEST(no_dynamic_config_is_dropped)
 	EXPECT(visit_definitions("topic", try_as_dynamic, &w) > 30);
 	EXPECT_EQ(image_feature(w.ctl.image, STR("group.version")), 1);
 	EXPECT(visit_definitions("group", try_as_dynamic, &w) > 20);
+	ctlworld_fini(&w);
+}
+
+/* Returns whether the config has changed any value of broker 1 or of its listener OUT. */
+static bool has_effect(const struct image *im, const struct effective *before)
+{
+	struct connection_limits own =
+		dynamic_conf_of_listener(CONNECTION_LIMITS_NONE, im, 1, STR("OUT"));
+	struct effective after;
+
+	read_effective(im, &after);
+	return memcmp((const char *)before, (char *)&after, sizeof(after)) != 0 ||
+	       own.count_max != INT32_MAX || own.rate_max != INT32_MAX;
+}
+
+/* For the cluster and for one broker, each with and without a listener's prefix. */
+static void try_in_every_scope(const struct definition *d, void *arg)
+{
+	struct conf_row rows[BROKER_ROWS_MAX];
+	const char *value = choose_value(d, conf_find(rows, broker_conf_rows(rows), get_name(d)));
+	struct ctlworld *w = arg;
+
+	for (int scope = 0; scope < 4; scope++) {
+		const char *broker = scope & 1 ? "1" : "";
+		bool is_listeners = scope & 2;
+		/* Brokers apply these outside the image: tests/e2e/tls_rotation.py. */
+		bool is_store = is_listeners && *broker && tls_option_is_named(get_name(d));
+		struct effective before;
+		char name[128];
+		int32_t code;
+
+		(void)snprintf(name, sizeof(name), "%s%s", is_listeners ? "listener.name.out." : "",
+			       d->name);
+		read_effective(w->ctl.image, &before);
+		code = alter_config(w, IMAGE_BROKER, broker, name, value)->code;
+		if (!code && !is_harmless(name) && !is_store && !has_effect(w->ctl.image, &before))
+			FAIL("%s of brokers/%s succeeds without effect", name, broker);
+		if (code && is_harmless(name) && d->mode[0] == 'd' && !is_listeners)
+			FAIL("the tuning option %s of brokers/%s is refused", name, broker);
+		EXPECT_EQ(alter_config(w, IMAGE_BROKER, broker, name, NULL)->code, KERR_NONE);
+	}
+}
+
+TEST(a_broker_config_is_applied_or_refused_unless_it_only_tunes)
+{
+	struct ctlworld w;
+
+	begin_cluster(&w);
+	EXPECT(visit_definitions("broker", try_in_every_scope, &w) > 300);
+	EXPECT_EQ(alter_config(&w, IMAGE_BROKER, "1", "cordoned.log.dirs", "")->code, KERR_NONE);
+	/* This default may differ from the broker's file. */
+	EXPECT_EQ(alter_config(&w, IMAGE_BROKER, "1", "ssl.client.auth", "none")->code,
+		  KERR_INVALID_REQUEST);
+	ctlworld_fini(&w);
+}
+
+struct stored_config {
+	int32_t type;
+	const char *resource, *name, *value;
+};
+
+/* Sets the config together with compression.type. */
+static int32_t alter_with_another(struct ctlworld *w, const struct stored_config *c,
+				  bool replaces_all)
+{
+	Weir__AlterConfig own = WEIR__ALTER_CONFIG__INIT, other = own,
+			  *configs[] = { &own, &other };
+	Weir__AlterConfigsResource one = WEIR__ALTER_CONFIGS_RESOURCE__INIT, *resources = &one;
+	Weir__AlterConfigs m = WEIR__ALTER_CONFIGS__INIT;
+	struct ctl_cmd cmd = { .kind = CTL_ALTER_CONFIGS, .alter_configs = &m };
+
+	own.op = other.op = WEIR__CONFIG_OP__CONFIG_SET;
+	own.name = as_field(c->name);
+	own.value = as_field(c->value);
+	other.name = as_field("compression.type");
+	other.value = as_field(replaces_all ? "lz4" : "zstd");
+	one.type = c->type;
+	one.name = as_field(c->resource);
+	one.has_replace_all = one.replace_all = replaces_all;
+	one.configs = configs;
+	one.n_configs = 2;
+	m.resources = &resources;
+	m.n_resources = 1;
+	return ctlworld_do(w, &cmd)->configs->resources[0]->code;
+}
+
+static void replay_config(struct ctlworld *w, const struct stored_config *c)
+{
+	Weir__MetadataRecord m = WEIR__METADATA_RECORD__INIT;
+	Weir__ConfigRecord record = WEIR__CONFIG_RECORD__INIT;
+
+	record.resource_type = c->type;
+	record.resource = as_field(c->resource);
+	record.name = as_field(c->name);
+	record.value = as_field(c->value);
+	m.body_case = WEIR__METADATA_RECORD__BODY_CONFIG;
+	m.config = &record;
+	EXPECT_OK(image_apply(w->ctl.image, &m));
+}
+
+TEST(a_refused_value_that_a_release_stored_blocks_nothing)
+{
+	static const struct stored_config cases[] = {
+		{ IMAGE_BROKER, "1", "cordoned.log.dirs", "/two" },
+		{ IMAGE_BROKER, "", "listener.name.out.ssl.client.auth", "required" },
+		{ IMAGE_BROKER, "1", "unclean.leader.election.enable", "true" },
+		{ IMAGE_TOPIC, "t", "remote.storage.enable", "true" },
+	};
+	struct ctlworld w;
+
+	begin_cluster(&w);
+	for (const struct stored_config *c = cases; c != cases + ARRAY_LEN(cases); c++) {
+		replay_config(&w, c);
+		EXPECT(alter_config(&w, c->type, c->resource, c->name, c->value)->code);
+		EXPECT(!alter_config(&w, c->type, c->resource, "compression.type", "gzip")->code);
+		EXPECT(!alter_with_another(&w, c, false) && !alter_with_another(&w, c, true));
+		EXPECT(!alter_config(&w, c->type, c->resource, c->name, NULL)->code);
+		EXPECT(alter_with_another(&w, c, false) && alter_with_another(&w, c, true));
+	}
 	ctlworld_fini(&w);
 }
 
