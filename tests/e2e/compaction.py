@@ -402,5 +402,19 @@ def offsets_of_groups_outlive_the_compaction_of_their_log():
         expect(left < 3 * 20000, f"the log has {left} bytes on three brokers")
 
 
+@test
+def the_maximum_lag_applies_without_a_further_write():
+    with Cluster(1, conf=FAST) as c:
+        for topic, lag_ms in ("young", 3600000), ("idle", 1000), ("restarted", 3600000):
+            c.create(topic, rf=1, cleanup_policy="compact", max_compaction_lag_ms=lag_ms, min_cleanable_dirty_ratio=1)
+            write(c, topic, {}, 20, 1, random.Random(1))
+        wait_for(lambda: len(read(c, "idle")[0]) == 1, 60, "the idle topic to be compacted")
+        expect_eq(len(glob.glob(f"{c.log_dir(1, 'young')}/*.log")), 1, "segments of a topic within its lag")
+        c.restart(1)
+        c.weir("configs", "set", "topics/restarted", "max.compaction.lag.ms=1000")
+        wait_for(lambda: len(read(c, "restarted")[0]) == 1, 60, "records from before the restart to be compacted")
+        expect_eq(len(read(c, "young")[0]), 20, "records of a topic within its lag")
+
+
 if __name__ == "__main__":
     main()

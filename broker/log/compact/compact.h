@@ -55,6 +55,9 @@ struct compaction {
 /* What was appended so far becomes old enough for compaction.  *offset: where a new segment begins,
  * as log_appended's roll_offset; -1: the last one was empty.  Blocks. */
 must_check enum err plog_end_segment(struct plog *, int64_t *offset);
+/* Whether the active segment may have got its first record before this time.  Makes no file call,
+ * so it is true for one that was written before the log was opened. */
+bool plog_may_have_begun_before(const struct plog *, int64_t wall_ms);
 /* Does a segment that has ended, and is not on the device yet with its indexes, begin before it? */
 bool plog_is_closing(const struct plog *, int64_t offset);
 /* Makes no file call.  ERR_PENDING: min_lag_ms needs times that are not loaded; the extent is then

@@ -18,6 +18,12 @@ enum err plog_end_segment(struct plog *l, int64_t *offset)
 	return e;
 }
 
+/* By arrival: by their timestamps, a stream of old records would end a segment at every check. */
+bool plog_may_have_begun_before(const struct plog *l, int64_t wall_ms)
+{
+	return !l->failed && l->v[l->n - 1].bytes > 0 && l->created_ms < wall_ms;
+}
+
 static int64_t index_bytes_of(const struct segment *s)
 {
 	return i64_max(index_count(&s->index[INDEX_OFFSET]) * index_entry_bytes(INDEX_OFFSET),

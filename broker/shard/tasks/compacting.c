@@ -65,6 +65,7 @@ static void looked(struct call *);
 static void run_work(struct call *);
 static void ran(struct call *);
 static void look_at(struct partition *, struct candidate *best);
+static void roll_if_overdue(struct partition *);
 static bool is_idle(const struct partition *, int64_t now_ms);
 static bool is_overdue(struct partition *, const struct compact_extent *);
 static bool has_room(const struct partition *, const struct compact_extent *);
@@ -222,6 +223,7 @@ static void look_for_worker(struct partition *p, void *arg)
 
 	note_trouble(p, &w->troubles);
 	look_at(p, &w->found);
+	roll_if_overdue(p);
 }
 
 static void look_work(struct call *call)
@@ -389,6 +391,7 @@ struct compact_note *compacting_note(struct partition *p)
 struct requested_roll {
 	struct log_change change;
 	int64_t offset;
+	bool is_for_lag; /* not for a request, unless one comes meanwhile */
 };
 
 static void note_request(struct partition *p, enum err e)
@@ -414,6 +417,7 @@ static void end_roll(struct log_change *c, enum err e)
 	struct requested_roll *roll = CONTAINER_OF(c, struct requested_roll, change);
 	struct partition *p = c->p;
 	bool has_rolled = !e && roll->offset >= 0;
+	bool is_requested = !roll->is_for_lag || p->compact->is_wanted;
 
 	mem_free(roll);
 	p->compact->is_rolling = false;
@@ -427,22 +431,42 @@ static void end_roll(struct log_change *c, enum err e)
 		p->lacks_producers = true;
 	else if (has_rolled)
 		persist_producers(p, plog_end(p->log));
+	if (!is_requested)
+		return;
 	note_request(p, e);
 	kick(p->shard->broker);
 }
 
 /* The last segment of an idle log would never be closed by itself. */
-void compacting_want(struct partition *p)
+static void begin_roll(struct partition *p, bool is_for_lag)
 {
 	struct requested_roll *roll;
 
-	note_request(p, ERR_OK);
-	if (p->compact->is_rolling)
+	if (compacting_note(p)->is_rolling)
 		return;
 	p->compact->is_rolling = true;
 	roll = mem_alloc(sizeof(*roll));
 	roll->change = (struct log_change){ .work = roll_log, .end = end_roll };
+	roll->is_for_lag = is_for_lag;
 	log_change_submit(p, &roll->change);
+}
+
+void compacting_want(struct partition *p)
+{
+	note_request(p, ERR_OK);
+	begin_roll(p, false);
+}
+
+static void roll_if_overdue(struct partition *p)
+{
+	const struct dirs *dirs = p->shard->broker->dirs;
+	int64_t lag_ms = p->conf.max_compaction_lag_ms;
+	struct env *env = p->shard->env;
+
+	if (lag_ms < INT64_MAX && is_idle(p, env_mono_ms(env)) && !plog_is_lent(p->log) &&
+	    !dirs_is_stalled(dirs, p->dir) && !dirs_is_full(dirs, p->dir) &&
+	    plog_may_have_begun_before(p->log, env_wall_ms(env) - lag_ms))
+		begin_roll(p, true);
 }
 
 bool compacting_trouble(const struct partition *p, char *why, size_t cap)
