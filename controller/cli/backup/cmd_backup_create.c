@@ -54,6 +54,8 @@ static Weir__BackupTopic *describe_topic(struct create_run *r, const struct imag
 	t->name = (char *)(uintptr_t)cli_z(r->cli, from->name);
 	*id = from->id;
 	t->id = uuid_bytes(id);
+	/* A mirror copies partitions independently, and no coordinator here knows its commits. */
+	t->is_atomic = !from->mirror || !image_partition(from, 0)->mirroring.is_copy;
 	t->replication_factor = image_factor(from);
 	for (int32_t i = 0; i < from->n_configs; i++)
 		if (is_portable(from->configs[i].name))
@@ -212,7 +214,9 @@ static bool finish_topic(struct create_run *r, Weir__BackupTopic *t, struct back
 	}
 	limit_positions(t, t->commits, t->n_commits);
 	limit_positions(t, t->share_starts, t->n_share_starts);
-	t->is_atomic = r->copy.is_atomic;
+	if (!t->is_atomic && !note)
+		note = "a mirror's copy: a transaction may be partial";
+	t->is_atomic = t->is_atomic && r->copy.is_atomic;
 	out_z(o, t->name);
 	out_i64(o, (int64_t)t->n_partitions);
 	out_bytes(o, backup_topic_bytes(t));
