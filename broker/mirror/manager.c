@@ -14,7 +14,7 @@
 /* Most problems end with the next round, as when a leader changes. */
 #define PROBLEM_SHOWN_MS 2000
 #define PROBLEM_REPORTED_MS 10000
-#define NOTE_KINDS (MIRROR_NOTE_CAUTION + 1)
+#define NOTE_KINDS (MIRROR_NOTE_NO_COPY + 1)
 
 struct mirror_managers {
 	struct list all;
@@ -180,13 +180,18 @@ static const struct mirror_notes *get_notes(const struct mirror_manager *m, int 
 	return i < MIRROR_TASKS ? &m->tasks[i].notes : &m->config_notes;
 }
 
+bool mirror_note_is_problem(const Weir__MirrorRecord *mirror, int kind)
+{
+	return kind == MIRROR_NOTE_PROBLEM || (kind == MIRROR_NOTE_NO_COPY && !mirror->is_ended);
+}
+
 /* Several tasks meet the same problem, such as a source that is down: the first one shows it. */
 static bool is_shown(const struct mirror_manager *m, int table, const struct mirror_note *note,
 		     int64_t problem_age_ms)
 {
 	int64_t since_ms = env_mono_ms(m->env) - problem_age_ms;
 
-	if (note->kind != MIRROR_NOTE_PROBLEM)
+	if (!mirror_note_is_problem(m->mirror, note->kind))
 		return true;
 	for (int i = 0; i < table; i++) {
 		const struct mirror_note *n =
@@ -256,7 +261,7 @@ void mirror_managers_add_findings(struct shard *s, struct arena *a, Weir__NodeFi
 	LIST_FOR (m, &s->broker->mirror_managers->all, struct mirror_manager, node)
 		for (int i = 0; i < MIRROR_TASKS; i++)
 			LIST_FOR (note, &m->tasks[i].notes.all, struct mirror_note, node)
-				if (note->kind == MIRROR_NOTE_PROBLEM &&
+				if (mirror_note_is_problem(m->mirror, note->kind) &&
 				    is_shown(m, i, note, PROBLEM_REPORTED_MS))
 					findings_add(a, findings, check, GRADE_WARNING,
 						     "mirror %s: %s", m->mirror->name, note->text);

@@ -18,3 +18,5 @@ void mirror_managers_describe(struct shard *, struct str mirror, struct arena *,
 /* Adds a warning under that check for each problem that has lasted some seconds. */
 void mirror_managers_add_findings(struct shard *, struct arena *, Weir__NodeFindings *,
 				  enum node_check);
+/* Whether health reports such a note.  An ended mirror no longer reads the list of topics. */
+bool mirror_note_is_problem(const Weir__MirrorRecord *, int kind);

@@ -20,7 +20,7 @@ struct trouble { /* the first of its kind in a mirror */
 };
 struct round {
 	struct mirror_summaries summaries;
-	struct trouble stopped[MIRRORS_MAX], waiting[MIRRORS_MAX];
+	struct trouble stopped[MIRRORS_MAX], waiting[MIRRORS_MAX], blocked[MIRRORS_MAX];
 	int64_t active_lag_ms[MIRRORS_MAX]; /* of the partitions that are not paused */
 };
 struct mirror_monitor {
@@ -74,6 +74,27 @@ static void add_partition(struct mirror_monitor *m, int32_t i, struct mirror_par
 		m->round.active_lag_ms[i] = i64_max(m->round.active_lag_ms[i], r.lag_ms);
 }
 
+/* A replica that cannot carry out a truncation order has no leader, and so no fetcher. */
+static void add_blocked_replica(struct mirror_monitor *m, const struct partition *p)
+{
+	const struct image_topic *topic = image_topic_by_id(p->shard->image, p->topic_id);
+
+	for (int32_t i = 0; topic && topic->mirror && i < m->round.summaries.n; i++) {
+		struct trouble *t = &m->round.blocked[i];
+
+		if (!str_eq(topic->mirror->mirror, str_of(m->round.summaries.v[i].name)) ||
+		    t->n++ > 0)
+			continue;
+		t->partition = arena_printf(&m->round_mem, "%s", p->dir_name).at;
+		t->reason =
+			arena_printf(&m->round_mem,
+				     "broker %d cannot move its records to the trash: free disk "
+				     "space, or give them up with log.trash.retention.ms=0",
+				     p->shard->broker->conf->node_id)
+				.at;
+	}
+}
+
 static void add_shard(struct call *call)
 {
 	struct mirror_monitor *m = CONTAINER_OF(call, struct mirror_monitor, call);
@@ -89,6 +110,12 @@ static void add_shard(struct call *call)
 				if (fetch_needs_source(mp))
 					add_partition(m, i, mp, now_ms);
 		}
+	MAP_FOR (slot, &call->to->partitions) {
+		const struct partition *p = slot->value;
+
+		if (copy_state_has_order(p) && p->copy.logged_order == p->mirroring.order_epoch)
+			add_blocked_replica(m, p);
+	}
 	call_return(call);
 }
 
@@ -111,13 +138,14 @@ static void report_trouble(struct mirror_monitor *m, const char *mirror, const s
 
 static int64_t count_manager_problems(struct mirror_monitor *m, const char *mirror)
 {
+	const Weir__MirrorRecord *record = mirror_find(m->shard->image, str_of(mirror));
 	struct weir_mirror_status_response status;
 	int64_t n = 0;
 
 	schema_init(&weir_mirror_status_response_schema, &status);
 	mirror_managers_describe(m->shard, str_of(mirror), &m->round_mem, &status);
-	for (int32_t i = 0; status.n_managed > 0 && i < status.managed->n_notes; i++)
-		n += status.managed->notes[i].kind == MIRROR_NOTE_PROBLEM;
+	for (int32_t i = 0; record && status.n_managed > 0 && i < status.managed->n_notes; i++)
+		n += mirror_note_is_problem(record, status.managed->notes[i].kind);
 	return n;
 }
 
@@ -134,6 +162,7 @@ static void report_round(struct mirror_monitor *m)
 
 		report_trouble(m, s->name, &r->stopped[i], "has stopped");
 		report_trouble(m, s->name, &r->waiting[i], "is waiting");
+		report_trouble(m, s->name, &r->blocked[i], "has a replica out of service");
 		if (r->active_lag_ms[i] >= LAG_REPORTED_MS)
 			findings_add(&m->findings_mem, b->mirror_findings, CHECK_MIRRORS,
 				     GRADE_WARNING,
@@ -141,7 +170,7 @@ static void report_round(struct mirror_monitor *m)
 				     " bytes) and %" PRId64 " seconds behind the source",
 				     s->name, b->conf->node_id, s->lag_records, s->lag_bytes,
 				     r->active_lag_ms[i] / 1000);
-		s->n_problems = count_manager_problems(m, s->name);
+		s->n_problems = count_manager_problems(m, s->name) + r->blocked[i].n;
 	}
 	mirror_managers_add_findings(m->shard, &m->findings_mem, b->mirror_findings, CHECK_MIRRORS);
 	findings_add(&m->findings_mem, b->mirror_findings, CHECK_MIRRORS, GRADE_OK,

@@ -18,4 +18,5 @@ enum mirror_note_kind {
 	MIRROR_NOTE_NOT_COPIED, /* it never follows: a password, a config */
 	MIRROR_NOTE_WAITING,    /* what the switch of the topic `subject` waits for */
 	MIRROR_NOTE_CAUTION,    /* clients may miss records after a switch, which warns of it */
+	MIRROR_NOTE_NO_COPY,    /* a problem: the selected topic `subject` has no copy */
 };

@@ -2,6 +2,7 @@
 
 #include "common/base/log.h"
 #include "common/base/uuid_pb.h"
+#include "common/meta/mirror_coverage.h"
 #include "common/wire/kerr.h"
 #include "kafka/apis.h"
 
@@ -80,8 +81,7 @@ bool mirror_owns_topic(const struct mirror_manager *m, const struct image_topic 
 
 bool mirror_selects_topic(const struct mirror_manager *m, struct str name)
 {
-	return m->topics && !mirror_skips_topic(name) && topic_pattern_matches(m->topics, name) &&
-	       !(m->excluded_topics && topic_pattern_matches(m->excluded_topics, name));
+	return mirror_patterns_select(m->topics, m->excluded_topics, name);
 }
 
 bool mirror_topic_is_promoting(const struct image_topic *t)
@@ -135,8 +135,9 @@ static void take_result(struct mirror_task *t, const Weir__MirrorTopicChange *ch
 	    r->code == KERR_NOT_COORDINATOR || r->code == KERR_FENCED_LEADER_EPOCH ||
 	    r->code == KERR_THROTTLING_QUOTA_EXCEEDED)
 		return;
-	task_note(t, MIRROR_NOTE_PROBLEM, str_of(r->name), "topic %s cannot be %s here: %s",
-		  r->name, change->has_topic_id ? "changed" : "created",
+	task_note(t, change->has_topic_id ? MIRROR_NOTE_PROBLEM : MIRROR_NOTE_NO_COPY,
+		  str_of(r->name), "topic %s cannot be %s here: %s", r->name,
+		  change->has_topic_id ? "changed" : "created",
 		  r->message ? r->message : kerr_text(r->code));
 }
 

@@ -9,9 +9,11 @@
 
 #include "broker/mirror/core/config_rules.h"
 #include "broker/mirror/core/topic_rules.h"
-#include "broker/mirror/manager/log_starts.h"
+#include "broker/mirror/manager/late_writes.h"
 #include "broker/mirror/manager/requests.h"
+#include "broker/mirror/manager/source_offsets.h"
 #include "common/base/uuid_pb.h"
+#include "common/meta/mirror_coverage.h"
 #include "common/meta/topic_names.h"
 #include "common/wire/kerr.h"
 #include "kafka/apis.h"
@@ -41,7 +43,8 @@ struct topics_round {
 	struct task_list queues;  /* of source_topic, by broker, for their configs */
 	struct task_list doubted; /* source_topic */
 	struct task_list changes, config_changes;
-	struct task_list start_queues; /* log_starts.h */
+	struct late_writes late_writes;
+	struct task_list start_queues; /* source_offsets.h */
 	bool has_known_topic;          /* the source lists the id of a mirrored topic */
 	const struct str *defaults;
 	int32_t n_copies, n_asked_brokers;
@@ -108,6 +111,8 @@ static void take_listed(struct mirror_task *t, const struct metadata_response_to
 		s->seen_disconnects = source_count_disconnects(t->manager->source);
 	if (copy && !uuid_is_zero(s->id) && uuid_eq(s->id, copy->mirror->source_topic_id))
 		round->has_known_topic = true;
+	if (copy && s->sighting == SIGHTING_SAME)
+		late_writes_add_topic(t, &round->late_writes, copy, in);
 	s->leader = SOURCE_ANY_BROKER;
 	for (int32_t i = 0; i < in->n_partitions; i++)
 		if (in->partitions[i].partition_index == 0 && in->partitions[i].leader_id >= 0)
@@ -137,6 +142,31 @@ static void on_list(struct task_call *c, const void *response)
 	t->pause_ms = i64_min(PAUSE_MIN_MS + n_partitions, PAUSE_MAX_MS);
 }
 
+/* Takes a selected topic, and notes why it gets no copy if that is so. */
+static enum mirror_coverage note_coverage(struct mirror_task *t, const struct source_topic *s)
+{
+	enum mirror_coverage coverage = mirror_coverage_find(t->image, t->mirror, s->name);
+
+	if (coverage != COVERAGE_COPY && coverage != COVERAGE_DUE)
+		task_note(t,
+			  mirror_coverage_is_missing(coverage) ? MIRROR_NOTE_NO_COPY
+							       : MIRROR_NOTE_NOT_COPIED,
+			  s->name, "topic %s is not copied: %s", s->name.at,
+			  mirror_coverage_explain(coverage));
+	return coverage;
+}
+
+/* The last list still tells which topics a switch has left behind. */
+static void renew_notes(struct mirror_task *t)
+{
+	STRMAP_FOR (slot, &t->manager->source_topics) {
+		const struct source_topic *s = slot->value;
+
+		if (s->is_listed && s->is_selected)
+			(void)note_coverage(t, s);
+	}
+}
+
 static void list_topics(struct mirror_task *t)
 {
 	struct topics_round *round = t->round = arena_must(&t->arena, sizeof(*round));
@@ -153,11 +183,12 @@ static void list_topics(struct mirror_task *t)
 	if (m->pattern_problem[0])
 		task_note(t, MIRROR_NOTE_PROBLEM, STR("pattern"), "%s", m->pattern_problem);
 	t->pause_ms = PAUSE_MIN_MS;
-	if (t->mirror->is_paused || (t->mirror->is_ended && round->n_copies == 0))
+	if (t->mirror->is_paused || (t->mirror->is_ended && round->n_copies == 0)) {
+		renew_notes(t);
 		task_skip_steps(t);
-	else
-		mirror_request_metadata(task_call_new(t, on_list, NULL), mirror_pick_broker(m),
-					NULL, -1);
+		return;
+	}
+	mirror_request_metadata(task_call_new(t, on_list, NULL), mirror_pick_broker(m), NULL, -1);
 }
 
 static void plan_copy(struct mirror_task *t, struct source_topic *s, const struct image_topic *copy)
@@ -185,27 +216,10 @@ static void plan_copy(struct mirror_task *t, struct source_topic *s, const struc
 		task_enqueue(t, &round->queues, s->leader, s);
 }
 
-static void plan_new_topic(struct mirror_task *t, struct source_topic *s)
-{
-	struct topics_round *round = t->round;
-
-	if (image_topic_named(t->image, s->name))
-		task_note(t, MIRROR_NOTE_CAUTION, s->name,
-			  "topic %s is not copied: a topic of that name exists here", s->name.at);
-	else if (t->mirror->is_ended)
-		return;
-	else if (mirror_has_deleted(t->mirror, s->name))
-		task_note(t, MIRROR_NOTE_NOT_COPIED, s->name,
-			  "topic %s is not copied: its copy was deleted here. Set the mirror's "
-			  "topics again to copy it anew",
-			  s->name.at);
-	else
-		task_enqueue(t, &round->queues, s->leader, s);
-}
-
 static void plan_topics(struct mirror_task *t)
 {
 	struct mirror_manager *m = t->manager;
+	struct topics_round *round = t->round;
 	struct task_list forgotten = { 0 };
 
 	STRMAP_FOR (slot, &m->source_topics) {
@@ -216,8 +230,8 @@ static void plan_topics(struct mirror_task *t)
 			plan_copy(t, s, copy);
 		else if (!s->is_listed)
 			task_list_add(&t->arena, &forgotten, s);
-		else if (s->is_selected)
-			plan_new_topic(t, s);
+		else if (s->is_selected && note_coverage(t, s) == COVERAGE_DUE)
+			task_enqueue(t, &round->queues, s->leader, s);
 	}
 	for (int32_t i = 0; i < forgotten.n; i++) {
 		struct source_topic *s = forgotten.v[i];
@@ -264,10 +278,14 @@ static void take_confirmed(struct mirror_task *t, const struct description *d,
 	if (in->error_code != KERR_NONE || !uuid_eq(in->topic_id, d->topic->id) ||
 	    in->n_partitions != d->topic->n_partitions)
 		return;
-	if (!copy)
-		log_starts_queue(t, &round->start_queues,
-				 add_change(t, WEIR__MIRROR_TOPIC_CHANGE__KIND__CREATE, NULL, d),
-				 in);
+	if (!copy) {
+		Weir__MirrorTopicChange *c =
+			add_change(t, WEIR__MIRROR_TOPIC_CHANGE__KIND__CREATE, NULL, d);
+
+		/* A start that cannot be read stays 0, so that no gap is hidden. */
+		c->partitions = source_offsets_queue(t, &round->start_queues, in, 0);
+		c->n_partitions = (size_t)in->n_partitions;
+	}
 	if (copy && lacks_fsync(&d->configs, copy))
 		mirror_add_config_change(t, &round->config_changes, IMAGE_TOPIC, copy->name,
 					 MIRROR_FLUSH_ACK, STR("fsync"));
@@ -339,15 +357,16 @@ static struct description *take_configs(struct task_call *c, struct source_topic
 	struct mirror_task *t = c->task;
 	const struct image_topic *copy = find_copy(t, s->name);
 	struct topics_round *round = t->round;
+	enum mirror_note_kind kind = copy ? MIRROR_NOTE_PROBLEM : MIRROR_NOTE_NO_COPY;
 	struct description *d;
 	struct mirror_configs configs;
 
 	if (in->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
-		task_note(t, MIRROR_NOTE_PROBLEM, s->name,
+		task_note(t, kind, s->name,
 			  "the source denies DESCRIBE_CONFIGS on topic %s to the mirror's user",
 			  s->name.at);
 	else if (in->error_code != KERR_NONE)
-		task_note(t, MIRROR_NOTE_PROBLEM, s->name,
+		task_note(t, kind, s->name,
 			  "the source does not describe the configs of topic %s: %s", s->name.at,
 			  kerr_name(in->error_code));
 	if (in->error_code != KERR_NONE)
@@ -521,7 +540,7 @@ static void read_log_starts(struct mirror_task *t)
 {
 	const struct topics_round *round = t->round;
 
-	log_starts_read(t, &round->start_queues);
+	source_offsets_read(t, &round->start_queues, SOURCE_LOG_START);
 }
 
 static void send_changes(struct mirror_task *t)
@@ -534,7 +553,21 @@ static void send_changes(struct mirror_task *t)
 	mirror_alter_configs(t, &round->config_changes);
 }
 
+static void read_promoted_ends(struct mirror_task *t)
+{
+	const struct topics_round *round = t->round;
+
+	late_writes_read_ends(t, &round->late_writes);
+}
+
+static void note_late_writes(struct mirror_task *t)
+{
+	const struct topics_round *round = t->round;
+
+	late_writes_note_problems(t, &round->late_writes);
+}
+
 mirror_step *const mirror_topic_steps[] = {
-	list_topics,  plan_topics,     describe_topics, read_log_starts,
-	send_changes, ask_all_brokers, judge_topics,    NULL,
+	list_topics,     plan_topics,  describe_topics,    read_log_starts,  send_changes,
+	ask_all_brokers, judge_topics, read_promoted_ends, note_late_writes, NULL,
 };
