@@ -281,7 +281,7 @@ def create_checks_the_credentials_and_the_rights():
         allow("describe-configs")
         text += run(copy, *flags, *config, says=("t 1 yes", "denies DESCRIBE on the cluster"))
         mirror.wait_partition_state(copy, "t", "copying")
-        text += run(copy, "promote", "m", "--dry-run", says="add --source-config")
+        text += run(copy, "promote", "m", "--dry-run", code=5, says="add --source-config")
         text += run(copy, "promote", "m", "--dry-run", *config, says="The source is quiet")
         text += run(copy, "alter", "m", "--from", source.bootstrap, code=2, says="add --source-config")
         text += run(copy, "alter", "m", *config) + run(copy, "alter", "m", "--limit", "0") + run(copy, "list", "-o", "wide")

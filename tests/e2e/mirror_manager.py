@@ -137,12 +137,14 @@ def a_switch_topic_by_topic_keeps_offsets_and_warns_of_what_clients_may_miss():
         commit(source, "app", "second", 60)
         commit(copy, "tested", "second", 50)
 
-        mirror.run(copy, "promote", mirror.NAME, says=["warning: group tested keeps offsets", "warning: topic taken is not copied"])
+        wait_note(copy, "topic taken is not copied")
+        mirror.run(copy, "promote", mirror.NAME, code=6, says="warning: topic taken is not copied")
+        mirror.run(copy, "promote", mirror.NAME, "second", says="warning: group tested keeps offsets")
         member.leave()
         expect_eq([read_commit(copy, group, "second")[0] for group in ("app", "tested")], [60, 50], "the offsets")
 
         write(copy, "first", 5)
-        mirror.run(copy, "verify", mirror.NAME)
+        mirror.run(copy, "verify", mirror.NAME, "first", "second")
         for topic in ("first", "second"):  # with and without records of its own at that offset
             records.produce(source, topic, "--partition", 0, data=b"late\n")
             mirror.run(copy, "verify", mirror.NAME, topic, code=1, says="after the promotion")

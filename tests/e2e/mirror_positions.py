@@ -2,17 +2,11 @@
 """mirror_positions.py - every kind of group keeps its place across a switch, and skips no record."""
 from lib import mirror
 from lib.cluster import expect_eq, main, test, wait_for
-from lib.mirror_groups import ask_coordinator, commit, let_rounds_pass, read_commit, wait_note, wait_offset, write
+from lib.mirror_groups import commit, let_rounds_pass, read_commit, reset_share, wait_note, wait_offset, write
 from lib.msg import call
 from lib.share_consumer import GROUP_RESOURCE, SHARE_CONF, ShareConsumer, configure_group
 
 GROUP_OVERRIDE = 8
-
-
-def reset_share(c, group, topic, offset):
-    ask_coordinator(c, group, "AlterShareGroupOffsets", 0,
-                    lambda r: not r["error_code"] and not r["responses"][0]["partitions"][0]["error_code"],
-                    topics=[{"topic_name": topic, "partitions": [{"partition_index": 0, "start_offset": offset}]}])
 
 
 def wait_start(c, group, topic, offset):

@@ -107,9 +107,10 @@ def each_missing_permission_is_named_and_the_minimal_ones_suffice():
         wait_for(lambda: "denies" not in describe(copy), 60, "no missing permission")
         wait_for(lambda: "someone" in copy.weir("quotas", "list").stdout, 60, "the quota")
         wait_for(lambda: "reader" in copy.weir("acls", "list").stdout, 60, "the ACLs")
-        copy.weir("mirror", "verify", "m", "--source-config", config)
+        expect_refusal(copy, ["verify", "m", "--source-config", config], 5, "the source may hide topics")
+        copy.weir("mirror", "verify", "m", "t", "--source-config", config)
         Cluster.weir(source, "profile", "create", "east", "--command-config", config)
-        copy.weir("mirror", "verify", "m", "--source-profile", "east")
+        copy.weir("mirror", "verify", "m", "t", "--source-profile", "east")
         expect_refusal(copy, ["verify", "m"], 2, "add --source-config FILE or --source-profile NAME")
 
         for operation in ("read", "describe-configs"):
@@ -117,7 +118,7 @@ def each_missing_permission_is_named_and_the_minimal_ones_suffice():
             source.weir("acls", "deny", "reader", operation, "topics/*")
             source.append()
             wait_problem(copy, "denies", name)
-            done = copy.weir("mirror", "verify", "m", "--source-config", config, check=False)
+            done = copy.weir("mirror", "verify", "m", "t", "--source-config", config, check=False)
             expect(done.returncode == 5 and f"denies {name} " in done.stdout, f"verify without {name}: {done}")
             source.weir("acls", "remove", "reader", operation, "topics/*", "--yes")
             wait_for(lambda: "denies" not in describe(copy), 60, "no missing permission")

@@ -236,6 +236,19 @@ static int compare_groups(const void *a, const void *b)
 		       ((const struct probed_group *)b)->listed.group_id);
 }
 
+/* No broker lists the groups of a partition without a leader. */
+static bool check_coordinators(struct cluster_probe *p)
+{
+	const struct metadata_response_topic *t = find_topic(p, STR("__consumer_offsets"));
+
+	for (int32_t i = 0; t && i < t->n_partitions; i++)
+		if (t->partitions[i].leader_id < 0) {
+			p->problem = "a partition of __consumer_offsets has no leader";
+			return false;
+		}
+	return true;
+}
+
 bool cluster_probe_list_groups(struct cluster_probe *p, struct probed_group **groups, int32_t *n)
 {
 	struct list_groups_request in = { 0 };
@@ -269,5 +282,5 @@ bool cluster_probe_list_groups(struct cluster_probe *p, struct probed_group **gr
 		p->problem = arena_printf(&p->cli->mem, "%s did not list all groups",
 					  cluster_name_failed(p->cli, &all))
 				     .at;
-	return all.n_failed == 0;
+	return all.n_failed == 0 && check_coordinators(p);
 }

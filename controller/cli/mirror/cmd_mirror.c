@@ -17,6 +17,7 @@
 		  "read at most this from the source, as 50MB/s; 0: no limit" },                   \
 		{ "replication-factor", 'r', "N", "the replicas per partition of new copies" },    \
 		FLAG_DRY_RUN
+#define FLAG_VERIFY_RATE { "rate", 0, "RATE", "read at most this from the source, e.g. 50MB/s" }
 #define FLAG_SWITCH_WAIT { "wait", 0, "TIME", "how long the switch may take (default: 5m)" }
 #define FLAG_SWITCH_NO_WAIT { "no-wait", 0, NULL, "start the switch and return at once" }
 
@@ -104,20 +105,21 @@ const struct cmd mirror_commands[] = {
 	  "difference of each partition. In compacted topics the records that both sides have\n"
 	  "must be equal, and so must the latest value of each key. Before a switch the\n"
 	  "partition counts and configs are compared too; after it, only the copied offsets.\n"
-	  "Records that the source took after a promotion count as a difference.\n"
-	  "Exits with 1 if something differs, and with 3, 4 or 5 if something could not be read.",
+	  "Records that the source took after a promotion count as a difference, and so does a\n"
+	  "selected topic of the source that has no copy.\n"
+	  "Exits with 1 if something differs, and with 3, 4 or 5 if something was not compared.",
 	  "weir mirror verify east\n"
 	  "weir mirror verify east orders --source-config east.properties --rate 50MB/s",
 	  .json = "MirrorVerificationList[topic:str partition:int? result:str start:int? "
 		  "end:int? records:int? bytes:int? lag:int? first_difference:int? note:str?]",
 	  .complete = COMPLETE_MIRRORS, .sight = VISIBILITY_ALL, .run = cmd_mirror_verify,
-	  .flags = { SOURCE_CLUSTER_FLAGS,
-		     { "rate", 0, "RATE", "read at most this from the source, e.g. 50MB/s" } } },
+	  .flags = { SOURCE_CLUSTER_FLAGS, FLAG_VERIFY_RATE } },
 	{ "mirror promote", "NAME [TOPIC...]", 1, CLI_ARGS_MAX,
 	  "make copies writable once the source is quiet and fully copied",
 	  "Stop the clients at the source first; --dry-run names those that are still active. The\n"
 	  "switch goes on if this command is interrupted, and running it again waits again. If it\n"
-	  "is not over after --wait, the topics go on as copies and the exit code is 6.",
+	  "is not over after --wait, the topics go on as copies and the exit code is 6.\n"
+	  "A whole mirror is refused while a selected topic of the source has no copy.",
 	  "weir mirror promote old --dry-run\nweir mirror promote old orders\n"
 	  "weir mirror promote old --wait 30m",
 	  .json = JSON_SWITCH, .complete = COMPLETE_MIRRORS, .sight = VISIBILITY_CLUSTER,
@@ -154,6 +156,14 @@ const struct cmd mirror_commands[] = {
 		     FLAG_SWITCH_WAIT,
 		     FLAG_DRY_RUN,
 		     FLAG_YES } },
+	{ "mirror can-stop-source", "NAME", 1, 1, "check whether the source can be switched off",
+	  "Every topic that the source has now must be switched or excluded, its clients gone,\n"
+	  "and its groups' positions here. Then the records are compared as by verify.\n"
+	  "Exits with 0 for yes, with 6 for no, and with another code if that is unknown.",
+	  "weir mirror can-stop-source old --source-config admin.properties",
+	  .json = "MirrorSourceCheckList[check:str result:str subject:str? detail:str]",
+	  .complete = COMPLETE_MIRRORS, .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
+	  .run = cmd_mirror_can_stop_source, .flags = { SOURCE_CLUSTER_FLAGS, FLAG_VERIFY_RATE } },
 	{ "mirror delete", "NAME", 1, 1, "delete a mirror and its stored credentials",
 	  "Promoted topics stay, as ordinary topics. It is refused while a topic is read-only.",
 	  "weir mirror delete old --yes", .json = JSON_CHANGES, .complete = COMPLETE_MIRRORS,

@@ -12,4 +12,5 @@ int cmd_mirror_delete(struct cli *);
 int cmd_mirror_verify(struct cli *);
 int cmd_mirror_promote(struct cli *);
 int cmd_mirror_failover(struct cli *);
+int cmd_mirror_can_stop_source(struct cli *);
 int cmd_mirror_reverse(struct cli *);

@@ -128,7 +128,9 @@ static const char *find_problem(struct mirror_state *m)
 {
 	mirror_state_read_reports(m);
 	for (int32_t i = 0; m->manager && i < m->manager->n_notes; i++)
-		if (m->manager->notes[i].kind == MIRROR_NOTE_PROBLEM)
+		if (m->manager->notes[i].kind == MIRROR_NOTE_PROBLEM ||
+		    (m->manager->notes[i].kind == MIRROR_NOTE_NO_COPY &&
+		     !image_topic_named(m->view.image, m->manager->notes[i].subject)))
 			return text_of_user_str(m->cli, m->manager->notes[i].text);
 	return NULL;
 }
@@ -173,7 +175,7 @@ static int create_mirror(struct cli *cli, const struct view *here, struct source
 	if (!is_dry)
 		wait_for_copies(cli, &preview);
 	mirror_preview_print(&preview, r, is_dry ? "would be created" : "created");
-	return CLI_OK;
+	return is_dry ? mirror_preview_check_complete(&preview, r, &probe) : CLI_OK;
 }
 
 int cmd_mirror_create(struct cli *cli)
@@ -239,7 +241,7 @@ static int alter_mirror(const struct mirror_state *m, struct source_cluster *sou
 				       arena_printf(&cli->mem, "alter mirror %s", m->name).at)))
 		return code;
 	mirror_preview_print(&preview, &after, is_dry ? "would be altered" : "altered");
-	return CLI_OK;
+	return is_dry ? mirror_preview_check_complete(&preview, &after, &probe) : CLI_OK;
 }
 
 static bool names_a_setting(const struct cli *cli)

@@ -49,6 +49,14 @@ static void add_sealed_rows(struct out *o, struct mirror_state *m)
 	strmap_fini(&seen);
 }
 
+static void note_hidden_topics(struct cli *cli)
+{
+	if (cli->is_part_told || !(cli->unseen & WEIR__HIDDEN_PART__HIDDEN_TOPICS))
+		return;
+	fputs("note: the state and the lag leave out topics that ACLs hide\n", stderr);
+	cli->is_part_told = true;
+}
+
 int cmd_mirror_list(struct cli *cli)
 {
 	static const struct out_column columns[] = {
@@ -68,6 +76,7 @@ int cmd_mirror_list(struct cli *cli)
 
 	if (code)
 		return code;
+	note_hidden_topics(cli);
 	out_begin(&o, cli, "MirrorList", columns, ARRAY_LEN(columns));
 	for (int32_t i = 0; i < meta_rows_n(m.view.image->mirrors); i++)
 		add_mirror_row(&o, &m, mirror_at(m.view.image, i)->name);
@@ -343,6 +352,7 @@ int cmd_mirror_describe(struct cli *cli)
 	int code = mirror_state_load(cli, &m);
 
 	if (!code) {
+		note_hidden_topics(cli);
 		mirror_state_read_reports(&m);
 		if (out_is_for_people(cli))
 			print_description(&m);

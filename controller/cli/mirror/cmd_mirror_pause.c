@@ -239,7 +239,7 @@ static int resume_mirror(struct mirror_state *m)
 		fprintf(stderr, "note: the whole mirror is paused; run: weir mirror resume %s\n",
 			m->name);
 	if (n_left == 0)
-		return CLI_OK;
+		return cli_switch(cli, "dry-run") ? mirror_state_require_reports(m) : CLI_OK;
 	return cli_fail(cli, CLI_PARTLY, "%d partition%s stopped; see: weir mirror describe %s",
 			n_left, n_left == 1 ? " stays" : "s stay", m->name);
 }

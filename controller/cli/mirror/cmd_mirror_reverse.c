@@ -418,6 +418,7 @@ static int reverse_mirror(struct reversal *r)
 		    reverse_plan_count(&r->plan, REVERSE_REJOIN) >
 	    0) {
 		if ((code = check_reversal(r)) ||
+		    (is_dry && (code = mirror_state_require_reports(&r->here))) ||
 		    (!is_dry && (code = ask_operator(r, "reverse mirror"))))
 			return code;
 		if (!is_dry && (code = carry_out(r)))

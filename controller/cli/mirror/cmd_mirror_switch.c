@@ -5,6 +5,7 @@
 #include "controller/cli/mirror/cmd_mirror.h"
 #include "controller/cli/mirror/open_transactions.h"
 #include "controller/cli/mirror/source_activity.h"
+#include "controller/cli/mirror/switch_coverage.h"
 #include "controller/cli/mirror/switch_wait.h"
 
 #include <stdio.h>
@@ -128,6 +129,34 @@ static void print_report(const struct switch_run *s)
 
 /* ---- the steps ------------------------------------------------------------------------------- */
 
+/* A promotion that has begun is only waited for, and judged at its end. */
+static int check_promotion(struct switch_run *s)
+{
+	int code = switch_check_not_stopped(&s->m);
+
+	code = code ? code : mirror_state_require_visible(&s->m);
+	if (code || (s->m.record->is_ended && !s->is_dry))
+		return code;
+	code = switch_check_noted_topics(&s->m, CLI_UNSAFE);
+	if (!code && s->activity.is_reached)
+		code = switch_check_listed_topics(&s->m, &s->activity.probe);
+	return code;
+}
+
+/* The brokers carry it out, so the source is contacted only if the command line says how. */
+static int prepare_promotion(struct switch_run *s)
+{
+	bool has_source = cli_flag(s->cli, "from") || cli_flag(s->cli, "source-config") ||
+			  cli_flag(s->cli, "source-profile");
+	int code = has_source && s->cli->n_args == 1 ? source_activity_read(&s->activity, &s->m)
+						     : CLI_OK;
+
+	code = code ? code : check_promotion(s);
+	s->activity.cli = NULL; /* it will be out of date in the report */
+	return code;
+}
+
+/* A failover expects that the source is gone. */
 static int show_dry_run(struct switch_run *s)
 {
 	int code = source_activity_read(&s->activity, &s->m);
@@ -137,7 +166,12 @@ static int show_dry_run(struct switch_run *s)
 	print_report(s);
 	if (out_is_for_people(s->cli))
 		puts("Nothing was changed.");
-	return s->is_failover ? CLI_OK : switch_check_not_stopped(&s->m);
+	code = s->is_failover ? CLI_OK : check_promotion(s);
+	code = code ? code : mirror_state_require_reports(&s->m);
+	if (code || s->is_failover || !s->activity.problem)
+		return code;
+	return cli_fail(s->cli, (enum cli_exit)s->activity.code,
+			"the source could not be checked: %s", s->activity.problem);
 }
 
 /* A promotion loses nothing, so scripts need no --yes for it. */
@@ -177,7 +211,12 @@ static int judge_outcome(const struct switch_run *s)
 				"describe %s",
 				t->name, s->m.name);
 	}
-	return code && n_switched > 0 ? CLI_PARTLY : code;
+	if (code)
+		return n_switched > 0 ? CLI_PARTLY : code;
+	if (s->is_failover || s->cli->n_args > 1 || cli_switch(s->cli, "no-wait"))
+		return mirror_state_require_visible(&s->m);
+	code = mirror_state_require_reports(&s->m);
+	return code ? code : switch_check_noted_topics(&s->m, CLI_PARTLY);
 }
 
 static int carry_out(struct switch_run *s, Weir__AlterMirrorTopics *orders, const char *verb)
@@ -227,7 +266,7 @@ static int switch_topics(struct switch_run *s)
 	}
 	if (s->is_dry)
 		return show_dry_run(s);
-	if (!s->is_failover && (code = switch_check_not_stopped(&s->m)))
+	if (!s->is_failover && (code = prepare_promotion(s)))
 		return code;
 	return carry_out(s, orders, verb);
 }

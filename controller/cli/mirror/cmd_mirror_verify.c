@@ -1,6 +1,6 @@
 /* cmd_mirror_verify.c - `weir mirror verify`: one row for each partition, and one for each problem
  * of a whole topic.  verify_compare.h has the rules. */
-#include "controller/cli/mirror/cmd_mirror.h"
+#include "controller/cli/mirror/cmd_mirror_verify.h"
 
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
@@ -8,7 +8,9 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/view.h"
 #include "controller/cli/client/visibility.h"
+#include "controller/cli/mirror/cmd_mirror.h"
 #include "controller/cli/mirror/source_cluster.h"
+#include "controller/cli/mirror/source_topics.h"
 #include "controller/cli/mirror/verify_reader.h"
 
 #include <stdio.h>
@@ -25,6 +27,7 @@ struct verification {
 	const Weir__MirrorRecord *mirror;
 	struct verify_session side[VERIFY_SIDES];
 	struct out out;
+	struct stop_report *final; /* takes the problems instead of `out`; or NULL */
 	struct backup_progress progress;
 	int64_t partition_began; /* progress.done */
 	int64_t rate, sync_wait_ms;
@@ -48,13 +51,29 @@ static const struct out_column columns[] = {
 
 /* ---- rows ------------------------------------------------------------------------------------ */
 
+static void add_final_row(struct verification *v, struct str topic, int32_t partition, int code,
+			  const char *note)
+{
+	if (partition >= 0)
+		topic = arena_printf(&v->cli->mem, "%s-%d", cli_z(v->cli, topic), partition);
+	stop_report_add_row(v->final, code, topic, cli_z(v->cli, str_of(note)));
+}
+
 /* `partition` is -1 for the whole topic; `r` and `note` may be NULL. */
 static void add_row(struct verification *v, struct str topic, int32_t partition,
 		    const char *outcome, const struct verify_result *r, const char *note)
 {
+	bool is_different = strcmp(outcome, "different") == 0;
+	bool is_problem = is_different || strcmp(outcome, "failed") == 0;
+
+	if (v->final && is_problem)
+		add_final_row(v, topic, partition, is_different ? CLI_UNSAFE : v->failure_code,
+			      note);
+	if (v->final)
+		return;
 	out_str(&v->out, topic);
 	out_known(&v->out, partition);
-	if (strcmp(outcome, "different") == 0 || strcmp(outcome, "failed") == 0)
+	if (is_problem)
 		v->out.color = OUT_RED;
 	out_z(&v->out, outcome);
 	out_known(&v->out, r ? r->start : -1);
@@ -78,11 +97,16 @@ static void add_topic_difference(struct verification *v, struct str topic, const
 	add_row(v, topic, -1, "different", NULL, note);
 }
 
-static void add_failure(struct verification *v, struct str topic, int32_t partition, int code,
-			const char *why)
+static void count_unknown(struct verification *v, int code)
 {
 	if (v->n_failed++ == 0)
 		v->failure_code = code == CLI_MISSING ? CLI_PARTLY : code;
+}
+
+static void add_failure(struct verification *v, struct str topic, int32_t partition, int code,
+			const char *why)
+{
+	count_unknown(v, code);
 	add_row(v, topic, partition, "failed", NULL, why);
 }
 
@@ -126,6 +150,8 @@ static void add_result(struct verification *v, struct str topic, int32_t partiti
 		note = arena_printf(&v->cli->mem, "the source also has older offsets, from %lld",
 				    (long long)source_start)
 			       .at;
+	if (is_empty && r->lag > 0)
+		count_unknown(v, CLI_PARTLY);
 	v->n_empty += is_empty;
 	v->n_same += !is_empty;
 	add_row(v, topic, partition, is_empty ? "skipped" : "same", r,
@@ -139,7 +165,7 @@ static bool has_state_changed(struct cli *cli, const struct image_topic *t)
 	struct view view;
 	bool has_changed;
 
-	if (view_load_quietly(cli, &view, cli->timeout_ms))
+	if (view_load(cli, &view))
 		return false;
 	now = image_topic_by_id(view.image, t->id);
 	has_changed = !now || !now->mirror || now->mirror->generation != t->mirror->generation;
@@ -150,7 +176,7 @@ static bool has_state_changed(struct cli *cli, const struct image_topic *t)
 /* Records that the source took after the promotion are missing here.  After a reversal its later
  * records are copies of ours instead, which the first of them shows. */
 static void find_late_writes(struct verify_reader reader[VERIFY_SIDES], int64_t copied_end,
-			     bool is_compacted, struct verify_result *r)
+			     bool is_compacted, const char *why, struct verify_result *r)
 {
 	struct verify_log *source = &reader[VERIFY_SOURCE].log, *copy = &reader[VERIFY_COPY].log;
 	int64_t first = i64_max(copied_end, i64_max(source->start, copy->start));
@@ -168,7 +194,7 @@ static void find_late_writes(struct verify_reader reader[VERIFY_SIDES], int64_t 
 	r->verdict = later.verdict == VERIFY_FAILED ? VERIFY_FAILED : VERIFY_DIFFERENT;
 	r->offset = copied_end;
 	r->lag = source->end - copied_end;
-	r->why = "the source has taken records after the promotion, which are missing here";
+	r->why = why;
 }
 
 static void verify_partition(struct verification *v, const struct image_topic *t, int32_t partition,
@@ -190,13 +216,24 @@ static void verify_partition(struct verification *v, const struct image_topic *t
 		verify_reader_init(&reader[side], &v->side[side], partition);
 	reader[VERIFY_SOURCE].on_fetched = on_source_fetched;
 	reader[VERIFY_SOURCE].arg = v;
+	reader[VERIFY_SOURCE].empty_wait_ms = is_compacted ? 0 : v->cli->timeout_ms;
 	r = verify_compare(&reader[VERIFY_SOURCE].log, &reader[VERIFY_COPY].log, &rules);
 	if (r.verdict == VERIFY_SAME &&
 	    t->mirror->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_PROMOTED)
-		find_late_writes(reader, m->copied_end, is_compacted, &r);
+		find_late_writes(
+			reader, m->copied_end, is_compacted,
+			"the source has taken records after the promotion, which are missing here",
+			&r);
+	else if (r.verdict == VERIFY_SAME && v->final)
+		find_late_writes(reader, i64_min(r.end, m->copied_end), is_compacted,
+				 "the source has records that the failover left behind", &r);
 	failed = &v->side[v->side[VERIFY_COPY].has_failed ? VERIFY_COPY : VERIFY_SOURCE];
 	if (r.verdict == VERIFY_FAILED)
 		add_failure(v, t->name, partition, failed->code, failed->why);
+	else if (r.verdict == VERIFY_DIFFERENT && reader[VERIFY_SOURCE].has_skipped)
+		add_failure(v, t->name, partition, CLI_UNREACHABLE,
+			    "the source returns no records below its end: they are slow to read, "
+			    "or removed");
 	else if (r.verdict == VERIFY_DIFFERENT && has_state_changed(v->cli, t))
 		add_failure(v, t->name, partition, CLI_PARTLY,
 			    "the topic's state changed during the comparison: run it again");
@@ -257,6 +294,7 @@ static struct verify_session *load_shape(struct verification *v, const struct im
 	struct describe_configs_response_result configs[VERIFY_SIDES];
 	const struct describe_configs_response_result *a = &configs[0], *b = &configs[1];
 	struct text text;
+	int32_t n_missing;
 
 	for (int side = 0; side < VERIFY_SIDES; side++)
 		if (!verify_session_load_topic(&v->side[side], t->name) ||
@@ -264,12 +302,11 @@ static struct verify_session *load_shape(struct verification *v, const struct im
 			return &v->side[side];
 	shape->is_compacted = has_compaction(a) || has_compaction(b);
 	text_init(&text, shape->differences, sizeof(shape->differences));
-	if (is_switched(t))
-		return NULL;
-	if (v->side[VERIFY_SOURCE].n_partitions != v->side[VERIFY_COPY].n_partitions)
+	n_missing = v->side[VERIFY_SOURCE].n_partitions - v->side[VERIFY_COPY].n_partitions;
+	if (n_missing > 0 || (n_missing < 0 && !is_switched(t)))
 		text_printf(&text, "the source has %d partitions and the copy %d",
 			    v->side[VERIFY_SOURCE].n_partitions, v->side[VERIFY_COPY].n_partitions);
-	for (int32_t i = 0; i < a->n_configs; i++)
+	for (int32_t i = 0; !is_switched(t) && i < a->n_configs; i++)
 		for (int32_t j = 0; j < b->n_configs; j++)
 			if (str_eq(a->configs[i].name, b->configs[j].name))
 				compare_config(&v->side[VERIFY_COPY].cli, &a->configs[i],
@@ -296,8 +333,6 @@ static struct verify_session *await_shape(struct verification *v, const struct i
 static const char *explain_skip(const struct image_topic *t)
 {
 	switch ((int)t->mirror->state) {
-	case WEIR__MIRROR_TOPIC_STATE__MIRROR_DETACHED:
-		return "the source's topic was deleted or replaced";
 	case WEIR__MIRROR_TOPIC_STATE__MIRROR_SEALED:
 		return "it is sealed: run this command on the cluster that has the copy";
 	case WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILING_OVER:
@@ -314,13 +349,16 @@ static void verify_topic(struct verification *v, const struct image_topic *t)
 	struct topic_shape shape;
 	int32_t n = 0;
 
-	if (explain_skip(t)) {
+	if (t->mirror->state == TOPIC_STATE(DETACHED)) {
+		add_topic_difference(v, t->name, "the source's topic was deleted or replaced");
+	} else if (explain_skip(t)) {
+		count_unknown(v, CLI_PARTLY);
 		add_row(v, t->name, -1, "skipped", NULL, explain_skip(t));
 	} else if ((failed = await_shape(v, t, &shape))) {
-		if (failed == source && source->code == CLI_MISSING)
-			add_topic_difference(v, t->name, "the source does not have this topic");
-		else
+		if (failed != source || source->code != CLI_MISSING)
 			add_failure(v, t->name, -1, failed->code, failed->why);
+		else if (!v->final)
+			add_topic_difference(v, t->name, "the source does not have this topic");
 	} else if (!uuid_is_zero(source_id) && !uuid_is_zero(source->topic_id) &&
 		   !uuid_eq(source_id, source->topic_id)) {
 		add_topic_difference(v, t->name,
@@ -337,41 +375,87 @@ static void verify_topic(struct verification *v, const struct image_topic *t)
 	v->progress.done = topic_began + (int64_t)t->n_partitions * PARTITION_STEPS;
 }
 
+/* ---- topics without a copy ------------------------------------------------------------------- */
+
+/* Whether the source's partition ends with a record that this cluster has too, or is empty. */
+static bool has_last_record(struct verification *v, int32_t partition)
+{
+	struct verify_reader reader[VERIFY_SIDES];
+	struct verify_log *source = &reader[VERIFY_SOURCE].log;
+	struct verify_result r = { .verdict = VERIFY_FAILED };
+
+	for (int side = 0; side < VERIFY_SIDES; side++)
+		verify_reader_init(&reader[side], &v->side[side], partition);
+	if (source->load_bounds(source)) {
+		r.verdict = VERIFY_SAME;
+		find_late_writes(reader, source->end - 1, false, NULL, &r);
+	}
+	for (int side = 0; side < VERIFY_SIDES; side++)
+		verify_reader_fini(&reader[side]);
+	return r.verdict == VERIFY_SAME;
+}
+
+/* After a reversal the source has copies of this cluster's new topics. */
+static bool is_copied_from_here(struct verification *v, const struct listed_topic *t)
+{
+	bool is_copy = v->mirror->is_ended && t->coverage == COVERAGE_NAME_TAKEN;
+
+	for (int side = 0; is_copy && side < VERIFY_SIDES; side++)
+		is_copy = verify_session_load_topic(&v->side[side], t->metadata->name) &&
+			  v->side[side].n_partitions >= t->metadata->n_partitions;
+	for (int32_t i = 0; is_copy && i < t->metadata->n_partitions; i++)
+		is_copy = has_last_record(v, i);
+	return is_copy;
+}
+
+static void verify_coverage(struct verification *v, const struct image *image,
+			    struct cluster_probe *source)
+{
+	struct listed_topics all = source_topics_list(source, v->mirror, image);
+	int code = source_topics_check_visible(source, v->mirror);
+
+	for (const struct listed_topic *t = all.v; t < all.v + all.n; t++)
+		if (listed_topic_lacks_copy(t) && !is_copied_from_here(v, t))
+			add_topic_difference(v, t->metadata->name,
+					     arena_printf(&v->cli->mem, "it has no copy: %s",
+							  mirror_coverage_explain(t->coverage))
+						     .at);
+	if (code)
+		count_unknown(v, cli_fail(v->cli, (enum cli_exit)code,
+					  "%s. To compare only known topics, name them",
+					  source->problem));
+}
+
+static bool has_due_topic(const struct mirror_state *m, struct cluster_probe *source)
+{
+	struct listed_topics all = source_topics_list(source, m->record, m->view.image);
+
+	for (int32_t i = 0; i < all.n; i++)
+		if (all.v[i].is_selected && all.v[i].coverage == COVERAGE_DUE)
+			return !m->record->is_paused;
+	return false;
+}
+
+/* Gives the mirror a few seconds to create the copies of new topics. */
+static int await_copies(struct mirror_state *m, struct cluster_probe *source)
+{
+	int64_t deadline_ms = cli_now_ms() + i64_min(SYNC_WAIT_MS, m->cli->timeout_ms);
+	int code = CLI_OK;
+
+	while (!code && cli_now_ms() < deadline_ms && has_due_topic(m, source)) {
+		cli_sleep_ms(SYNC_POLL_MS);
+		code = mirror_state_reload(m);
+		code = code ? code : mirror_state_require_record(m);
+	}
+	return code;
+}
+
 /* ---- the command ----------------------------------------------------------------------------- */
-
-static bool is_of_mirror(const struct image_topic *t, const char *name)
-{
-	return t && t->mirror && str_eq(t->mirror->mirror, str_of(name));
-}
-
-static bool is_chosen(const struct cli *cli, const struct image_topic *t)
-{
-	bool is_named = cli->n_args == 1;
-
-	for (int i = 1; i < cli->n_args; i++)
-		is_named |= str_eq(t->name, str_of(cli->args[i]));
-	return is_named && is_of_mirror(t, cli->args[0]);
-}
-
-static int check_names(struct cli *cli, const struct image *image)
-{
-	if (!mirror_find(image, str_of(cli->args[0])))
-		return cli_fail(cli, CLI_MISSING,
-				"no mirror %s copies to this cluster: see weir mirror list",
-				cli->args[0]);
-	for (int i = 1; i < cli->n_args; i++)
-		if (!is_of_mirror(image_topic_named(image, str_of(cli->args[i])), cli->args[0]))
-			return cli_fail(cli, CLI_MISSING,
-					"mirror %s has no topic %s: see weir mirror describe %s",
-					cli->args[0], cli->args[i], cli->args[0]);
-	return CLI_OK;
-}
 
 static int conclude(struct verification *v)
 {
 	struct cli *cli = v->cli;
 
-	backup_progress_end(&v->progress);
 	out_end(&v->out);
 	if (v->n_different > 0)
 		return cli_fail(cli, CLI_FAILED, "mirror %s differs from its source in %d %s",
@@ -381,8 +465,11 @@ static int conclude(struct verification *v)
 		return cli_fail(
 			cli, (enum cli_exit)v->failure_code,
 			"the comparison is incomplete: %d of the topics and partitions could "
-			"not be read",
+			"not be compared",
 			v->n_failed);
+	if (v->n_same == 0)
+		return cli_fail(cli, CLI_PARTLY, "mirror %s has nothing that could be compared",
+				v->mirror->name);
 	if (!out_is_for_people(cli))
 		return CLI_OK;
 	(void)fflush(stdout);
@@ -395,64 +482,117 @@ static int conclude(struct verification *v)
 	return CLI_OK;
 }
 
-static int verify_topics(struct verification *v, const struct image *image)
+static void begin_verification(struct verification *v, const struct mirror_state *m,
+			       const struct cli *source, int64_t rate)
 {
-	struct verify_session *source = &v->side[VERIFY_SOURCE];
-	const char *cluster_id = v->mirror->source_cluster_id;
+	const char *cluster_id = m->record->source_cluster_id;
 
-	cluster_get_routes(&source->cli)->cluster_id = str_of(cluster_id ? cluster_id : "");
-	out_begin(&v->out, v->cli, "MirrorVerificationList", columns, (int)ARRAY_LEN(columns));
-	backup_progress_begin(&v->progress, v->cli, "compared");
-	for (int32_t i = 0; i < image->n_topics; i++)
-		if (is_chosen(v->cli, image_topic_at(image, i)))
-			v->progress.total +=
-				(int64_t)image_topic_at(image, i)->n_partitions * PARTITION_STEPS;
-	for (int32_t i = 0; i < image->n_topics; i++) {
-		if (!is_chosen(v->cli, image_topic_at(image, i)))
-			continue;
-		verify_topic(v, image_topic_at(image, i));
-		if (v->n_failed > 0 &&
-		    !source->has_responded) { /* every topic would say the same */
-			out_drop(&v->out);
-			return cli_fail(v->cli, (enum cli_exit)source->code, "%s", source->why);
-		}
-	}
-	return conclude(v);
+	*v = (struct verification){ .cli = m->cli,
+				    .mirror = m->record,
+				    .rate = rate,
+				    .sync_wait_ms = i64_min(SYNC_WAIT_MS, m->cli->timeout_ms) };
+	verify_session_init(&v->side[VERIFY_SOURCE], source, "the source");
+	verify_session_init(&v->side[VERIFY_COPY], m->cli, "this cluster");
+	cluster_get_routes(&v->side[VERIFY_SOURCE].cli)->cluster_id =
+		str_of(cluster_id ? cluster_id : "");
 }
 
-static int verify_mirror(struct verification *v, const struct image *image)
+static void end_verification(struct verification *v)
 {
-	struct source_cluster source;
-	int code = source_cluster_open_by_flags(v->cli, v->mirror, &source);
+	for (int side = 0; side < VERIFY_SIDES; side++)
+		verify_session_fini(&v->side[side]);
+}
 
-	if (!code) {
-		verify_session_init(&v->side[VERIFY_SOURCE], &source.cli, "the source");
-		verify_session_init(&v->side[VERIFY_COPY], v->cli, "this cluster");
-		code = verify_topics(v, image);
-		for (int side = 0; side < VERIFY_SIDES; side++)
-			verify_session_fini(&v->side[side]);
+/* False: the source has never responded, so every topic would say the same. */
+static bool verify_topics(struct verification *v, const struct mirror_state *m)
+{
+	const struct verify_session *source = &v->side[VERIFY_SOURCE];
+	bool is_silent = false;
+
+	backup_progress_begin(&v->progress, v->cli, "compared");
+	for (int i = 0; i < m->n_topics; i++)
+		v->progress.total += (int64_t)m->topics[i].image->n_partitions * PARTITION_STEPS;
+	for (int i = 0; i < m->n_topics && !is_silent; i++) {
+		verify_topic(v, m->topics[i].image);
+		is_silent = source->has_failed && !source->has_responded;
 	}
-	source_cluster_close(&source);
+	backup_progress_end(&v->progress);
+	return !is_silent;
+}
+
+void verify_final_records(struct stop_report *report, const struct mirror_state *m,
+			  const struct cli *source, int64_t rate)
+{
+	struct verification v;
+
+	begin_verification(&v, m, source, rate);
+	v.final = report;
+	stop_report_begin_check(report, "records");
+	(void)verify_topics(&v, m);
+	stop_report_end_check(report,
+			      arena_printf(&m->cli->mem,
+					   "%lld are equal, and the source has no later ones",
+					   (long long)v.records));
+	end_verification(&v);
+}
+
+/* The source's list is read first: a topic that is created during the comparison does not count. */
+static int verify_mirror(struct mirror_state *m, struct cli *source, int64_t rate)
+{
+	bool is_whole = m->cli->n_args == 1 && !m->cli->only_part;
+	struct cluster_probe probe = { 0 };
+	int probe_code = is_whole ? cluster_probe_open(&probe, source, m->record->source_cluster_id)
+				  : CLI_OK;
+	int code = is_whole && !probe_code ? await_copies(m, &probe) : CLI_OK;
+	struct verification v;
+
+	if (code)
+		return code;
+	begin_verification(&v, m, source, rate);
+	out_begin(&v.out, v.cli, "MirrorVerificationList", columns, (int)ARRAY_LEN(columns));
+	if (is_whole && !probe_code)
+		verify_coverage(&v, m->view.image, &probe);
+	if (verify_topics(&v, m)) {
+		if (probe_code)
+			count_unknown(&v, cli_fail(v.cli, (enum cli_exit)probe_code,
+						   "the source does not list its topics: %s",
+						   probe.problem));
+		code = conclude(&v);
+	} else {
+		out_drop(&v.out);
+		code = cli_fail(v.cli, (enum cli_exit)v.side[VERIFY_SOURCE].code, "%s",
+				v.side[VERIFY_SOURCE].why);
+	}
+	end_verification(&v);
 	return code;
+}
+
+int verify_read_rate(struct cli *cli, int64_t *rate)
+{
+	const char *text = cli_flag(cli, "rate");
+
+	*rate = 0;
+	if (text && !cli_rate(text, rate))
+		return cli_fail(cli, CLI_USAGE, "--rate %s is not a rate: write it like 50MB/s",
+				text);
+	return CLI_OK;
 }
 
 int cmd_mirror_verify(struct cli *cli)
 {
-	struct verification v = { .cli = cli,
-				  .sync_wait_ms = i64_min(SYNC_WAIT_MS, cli->timeout_ms) };
-	const char *rate = cli_flag(cli, "rate");
-	struct view view;
-	int code;
+	struct source_cluster source = { 0 };
+	struct mirror_state m = { 0 };
+	int64_t rate;
+	int code = verify_read_rate(cli, &rate);
 
-	if (rate && !cli_rate(rate, &v.rate))
-		return cli_fail(cli, CLI_USAGE, "--rate %s is not a rate: write it like 50MB/s",
-				rate);
-	if ((code = view_load(cli, &view)))
-		return code;
-	if (!(code = check_names(cli, view.image))) {
-		v.mirror = mirror_find(view.image, str_of(cli->args[0]));
-		code = verify_mirror(&v, view.image);
-	}
-	view_fini(&view);
+	code = code ? code : mirror_state_load(cli, &m);
+	if (!code && !m.record)
+		code = cli_fail(cli, CLI_MISSING,
+				"no mirror %s copies to this cluster: see weir mirror list",
+				m.name);
+	code = code ? code : source_cluster_open_by_flags(cli, m.record, &source);
+	code = code ? code : verify_mirror(&m, &source.cli, rate);
+	source_cluster_close(&source);
+	mirror_state_free(&m);
 	return code;
 }

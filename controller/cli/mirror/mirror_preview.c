@@ -5,6 +5,7 @@
 #include "common/meta/security/acls.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/mirror/source_topics.h"
 
 #include <stdio.h>
 
@@ -32,13 +33,6 @@ int mirror_preview_check_patterns(struct cli *cli)
 	return CLI_OK;
 }
 
-static struct topic_pattern *compile_pattern(const char *text)
-{
-	char why[WHY_BYTES];
-
-	return text && *text ? topic_pattern_new(str_of(text), why, sizeof(why)) : NULL;
-}
-
 static bool matches_pattern(const struct topic_pattern *pattern, struct str name)
 {
 	return pattern && topic_pattern_matches(pattern, name);
@@ -55,21 +49,21 @@ static bool is_denied(int32_t operations, int operation)
 	return operations != INT32_MIN && !(operations >> operation & 1);
 }
 
-static void judge_topic(struct mirror_preview *p, const Weir__MirrorRecord *record,
-			const struct image *here, const struct metadata_response_topic *from)
+static void judge_topic(struct mirror_preview *p, const struct image *here,
+			const struct listed_topic *listed)
 {
+	const struct metadata_response_topic *from = listed->metadata;
 	const struct image_topic *local = image_topic_named(here, from->name);
 	struct previewed_topic *t = &p->topics[p->n_topics++];
 
 	*t = (struct previewed_topic){ from->name, from->n_partitions, false, NULL };
-	if (local && !(local->mirror && str_eq(local->mirror->mirror, str_of(record->name))))
-		t->problem = "a topic of this name exists here: delete it, and the copy begins";
-	else if (local && !mirror_topic_is_read_only(local))
+	if (listed->coverage == COVERAGE_COPY && !mirror_topic_is_read_only(local))
 		t->problem = "it has been switched to this cluster";
-	else if (!local && record->is_ended)
-		t->problem = "the mirror has ended";
-	else if (mirror_has_deleted(record, from->name))
-		t->problem = "its copy was deleted here: give --topics again to copy it anew";
+	else if (listed->coverage == COVERAGE_COPY &&
+		 local->mirror->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_DETACHED)
+		t->problem = "its copy is detached: delete that to copy the new topic";
+	else if (listed->coverage != COVERAGE_DUE)
+		t->problem = mirror_coverage_explain(listed->coverage);
 	if (t->problem)
 		return;
 	if (is_denied(from->topic_authorized_operations, ACL_READ))
@@ -81,21 +75,14 @@ static void judge_topic(struct mirror_preview *p, const Weir__MirrorRecord *reco
 }
 
 static void match_topics(struct mirror_preview *p, const Weir__MirrorRecord *record,
-			 const struct image *here, const struct metadata_response *source)
+			 const struct image *here, struct cluster_probe *source)
 {
-	struct topic_pattern *wanted = compile_pattern(record->topics);
-	struct topic_pattern *excluded = compile_pattern(record->excluded_topics);
+	struct listed_topics all = source_topics_list(source, record, here);
 
-	p->topics = arena_must(&p->cli->mem, sizeof(*p->topics) * (size_t)source->n_topics + 1);
-	for (int32_t i = 0; i < source->n_topics; i++) {
-		const struct metadata_response_topic *t = &source->topics[i];
-
-		if (!t->is_internal && !mirror_skips_topic(t->name) &&
-		    matches_pattern(wanted, t->name) && !matches_pattern(excluded, t->name))
-			judge_topic(p, record, here, t);
-	}
-	topic_pattern_free(wanted);
-	topic_pattern_free(excluded);
+	p->topics = arena_must(&p->cli->mem, sizeof(*p->topics) * (size_t)all.n + 1);
+	for (int32_t i = 0; i < all.n; i++)
+		if (all.v[i].is_selected)
+			judge_topic(p, here, &all.v[i]);
 }
 
 static void match_groups(struct mirror_preview *p, const Weir__MirrorRecord *record,
@@ -108,7 +95,8 @@ static void match_groups(struct mirror_preview *p, const Weir__MirrorRecord *rec
 	struct probed_group *groups = NULL;
 	int32_t n = 0, n_share = 0;
 
-	if (wanted && !cluster_probe_list_groups(source, &groups, &n))
+	p->lacks_groups = wanted && !cluster_probe_list_groups(source, &groups, &n);
+	if (p->lacks_groups)
 		fprintf(stderr, "warning: at the source, %s\n", source->problem);
 	p->groups = arena_must(&p->cli->mem, sizeof(*p->groups) * (size_t)n + 1);
 	for (int32_t i = 0; i < n; i++) {
@@ -193,12 +181,33 @@ void mirror_preview_make(struct mirror_preview *p, struct cli *cli,
 {
 	*p = (struct mirror_preview){ .cli = cli, .has_source = source != NULL };
 	if (source) {
-		match_topics(p, record, here, &source->metadata);
+		match_topics(p, record, here, source);
 		match_groups(p, record, source);
 		find_local_configs(p, source);
 	}
 	list_other_omissions(p, record,
 			     source ? source->metadata.cluster_authorized_operations : INT32_MIN);
+}
+
+int mirror_preview_check_complete(const struct mirror_preview *p, const Weir__MirrorRecord *record,
+				  struct cluster_probe *source)
+{
+	int code;
+
+	if (!p->has_source)
+		return CLI_OK;
+	code = source_topics_check_visible(source, record);
+	if (code)
+		return cli_fail(p->cli, (enum cli_exit)code, "the plan is incomplete: %s",
+				source->problem);
+	if (p->cli->unseen & WEIR__HIDDEN_PART__HIDDEN_TOPICS)
+		return cli_fail(p->cli, CLI_DENIED,
+				"the plan is incomplete: ACLs hide topics of this cluster, which "
+				"may have the same names");
+	if (p->lacks_groups)
+		return cli_fail(p->cli, CLI_UNREACHABLE,
+				"the plan is incomplete: the source did not list all groups");
+	return CLI_OK;
 }
 
 /* ---- output ---------------------------------------------------------------------------------- */

@@ -17,6 +17,7 @@ struct mirror_preview { /* in the memory of the command and of the probe */
 	int32_t n_topics, n_denied;
 	struct str *groups;
 	int32_t n_groups;
+	bool lacks_groups; /* the source did not list all of them */
 	const char *not_copied[10];
 	int32_t n_not_copied;
 };
@@ -26,6 +27,9 @@ must_check int mirror_preview_check_patterns(struct cli *);
 /* `source` may be NULL. */
 void mirror_preview_make(struct mirror_preview *, struct cli *, const Weir__MirrorRecord *,
 			 const struct image *here, struct cluster_probe *source);
+/* For a dry run: returns an exit code, after an error if something could not be seen. */
+must_check int mirror_preview_check_complete(const struct mirror_preview *,
+					     const Weir__MirrorRecord *, struct cluster_probe *);
 /* `result` is "created", "would be created" and so on. */
 void mirror_preview_print(const struct mirror_preview *, const Weir__MirrorRecord *,
 			  const char *result);

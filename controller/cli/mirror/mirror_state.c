@@ -31,6 +31,10 @@ int mirror_state_load(struct cli *cli, struct mirror_state *m)
 	*m = (struct mirror_state){ .cli = cli };
 	if ((code = view_load(cli, &m->view)))
 		return code;
+	if (cli->is_orphan_told)
+		return cli_fail(cli, CLI_UNREACHABLE,
+				"the state of mirror %s is unknown without a controller of Weir",
+				cli->args[0]);
 	mirror_state_select(m, cli->args[0]);
 	if (!m->record && m->n_topics == 0)
 		return cli_fail(cli, CLI_MISSING, "no mirror %s; see: weir mirror list", m->name);
@@ -70,6 +74,31 @@ int mirror_state_require_record(const struct mirror_state *m)
 			"this cluster is the source of mirror %s, whose reversal has sealed topics "
 			"here: continue with weir mirror reverse %s at the other cluster",
 			m->name, m->name);
+}
+
+int mirror_state_require_visible(const struct mirror_state *m)
+{
+	if (m->cli->n_args > 1 || !(m->cli->unseen & WEIR__HIDDEN_PART__HIDDEN_TOPICS))
+		return CLI_OK;
+	return cli_fail(m->cli, CLI_DENIED,
+			"the state of mirror %s is unknown, because ACLs hide topics: name its "
+			"topics, or get describe on \"topics/*\"",
+			m->name);
+}
+
+int mirror_state_require_reports(const struct mirror_state *m)
+{
+	for (const struct mirrored_topic *t = m->topics; t < m->topics + m->n_topics; t++)
+		for (int32_t p = 0; p < t->image->n_partitions; p++)
+			if (!t->reports[p] && image_partition(t->image, p)->mirroring.is_copy)
+				return cli_fail(m->cli, CLI_UNREACHABLE,
+						"the state of %s-%d is unknown: %s", t->name, p,
+						cli_z(m->cli, mirrored_topic_get_reason(t, p)));
+	if (!m->manager)
+		return cli_fail(m->cli, CLI_UNREACHABLE,
+				"the state of mirror %s is unknown: its manager has not reported",
+				m->name);
+	return mirror_state_require_visible(m);
 }
 
 void mirror_state_read_reports(struct mirror_state *m)

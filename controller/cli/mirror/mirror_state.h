@@ -27,6 +27,10 @@ void mirror_state_select(struct mirror_state *, const char *name);
 void mirror_state_read_reports(struct mirror_state *);
 /* Refuses a state without a record. */
 must_check int mirror_state_require_record(const struct mirror_state *);
+/* Fails if the command is about the whole mirror, and ACLs may hide some of its topics. */
+must_check int mirror_state_require_visible(const struct mirror_state *);
+/* The same, and also if the report of the manager or of a copied partition is missing. */
+must_check int mirror_state_require_reports(const struct mirror_state *);
 
 const char *mirror_join_addresses(struct cli *, const Weir__MirrorRecord *);
 /* Whether the source is secured, and the command line has no credentials for it. */

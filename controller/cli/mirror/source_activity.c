@@ -7,7 +7,7 @@
 #include "controller/cli/base/json.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
-#include "controller/cli/mirror/cluster_probe.h"
+#include "controller/cli/mirror/source_topics.h"
 #include "kafka/list_transactions.h"
 
 #include <inttypes.h>
@@ -139,6 +139,23 @@ static void find_groups(struct source_activity *a, struct cluster_probe *probe,
 
 /* ---- watching -------------------------------------------------------------------------------- */
 
+/* A topic that the source does not list is quiet only if it is gone, and not if it is hidden. */
+static void check_unlisted(struct source_activity *a, const struct mirror_state *m,
+			   struct probed_partitions listed)
+{
+	struct name_list unlisted = { 0 };
+	int code;
+
+	for (int i = 0; i < m->n_topics; i++)
+		if (!cluster_probe_find_partition(listed, m->topics[i].image->name, 0))
+			name_list_add(&unlisted, &a->cli->mem, m->topics[i].name);
+	code = source_topics_check_names(&a->probe, &unlisted);
+	if (code) {
+		a->code = code;
+		a->problem = a->probe.problem;
+	}
+}
+
 static void watch_source(struct source_activity *a, struct cluster_probe *probe,
 			 const struct mirror_state *m)
 {
@@ -165,25 +182,28 @@ static void watch_source(struct source_activity *a, struct cluster_probe *probe,
 				(struct growing_partition){ name_partition(a->cli, &after.v[i]),
 							    after.v[i].end - before.v[i].end };
 	}
+	check_unlisted(a, m, after);
 }
 
 int source_activity_read(struct source_activity *a, const struct mirror_state *m)
 {
-	struct cluster_probe probe;
 	int code;
 
 	*a = (struct source_activity){ .cli = m->cli };
 	if (mirror_needs_credentials(m->cli, m->record)) {
 		a->problem = "it needs credentials: add --source-config FILE";
+		a->code = CLI_DENIED;
 		return CLI_OK;
 	}
 	if ((code = source_cluster_open_by_flags(m->cli, m->record, &a->source)))
 		return code;
-	a->is_reached = !cluster_probe_open(&probe, &a->source.cli, m->record->source_cluster_id);
+	code = cluster_probe_open(&a->probe, &a->source.cli, m->record->source_cluster_id);
+	a->is_reached = !code;
+	a->code = code ? code : CLI_UNREACHABLE;
 	if (a->is_reached)
-		watch_source(a, &probe, m);
+		watch_source(a, &a->probe, m);
 	else
-		a->problem = probe.problem;
+		a->problem = a->probe.problem;
 	return CLI_OK;
 }
 

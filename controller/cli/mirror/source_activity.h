@@ -1,5 +1,6 @@
 /* source_activity.h - the clients that still use a mirror's topics at the source. */
 #pragma once
+#include "controller/cli/mirror/cluster_probe.h"
 #include "controller/cli/mirror/mirror_state.h"
 #include "controller/cli/mirror/name_list.h"
 #include "controller/cli/mirror/source_cluster.h"
@@ -24,7 +25,9 @@ struct source_activity { /* in the memory of the command and of `source` */
 	struct cli *cli;
 	struct source_cluster source;
 	const char *problem; /* why the lists may be incomplete; NULL: they are complete */
+	int code;            /* the exit code for that problem */
 	bool is_reached;
+	struct cluster_probe probe; /* open if is_reached */
 	struct growing_partition *growing;
 	struct active_producer *producers;
 	struct active_group *groups;

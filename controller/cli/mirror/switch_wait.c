@@ -40,9 +40,11 @@ void switch_print_cautions(const struct mirror_state *m, struct map *shown)
 	switch_print_denials(m, shown);
 	for (int32_t i = 0; m->manager && i < m->manager->n_notes; i++) {
 		struct str text = m->manager->notes[i].text;
+		int kind = (uint8_t)m->manager->notes[i].kind;
 		uint32_t key = crc32c(0, text.at, text.n);
 
-		if (m->manager->notes[i].kind != MIRROR_NOTE_CAUTION || map_find(shown, key))
+		if (kind == MIRROR_NOTE_NOT_COPIED || kind == MIRROR_NOTE_WAITING ||
+		    map_find(shown, key))
 			continue;
 		map_put(shown, key, shown);
 		fprintf(stderr, "warning: %s\n", text_of_user_str(m->cli, text));

@@ -9,7 +9,7 @@
 must_check bool switch_read_timeout(struct cli *, int64_t *timeout_ms); /* --wait */
 /* Refuses a promotion that a stopped partition would block.  It needs the reports. */
 must_check int switch_check_not_stopped(const struct mirror_state *);
-/* Warns of the manager's cautions, except those in `shown`, to which it adds them. */
+/* Warns of the manager's cautions and problems, except those in `shown`, to which it adds them. */
 void switch_print_cautions(const struct mirror_state *, struct map *shown);
 /* Reloads the state until none of its topics is switching, with progress on stderr.  After the
  * timeout it returns CLI_OK too: the state tells the outcome. */

@@ -168,6 +168,7 @@ static bool take_records(struct verify_reader *r)
 /* Returns VERIFY_READ_BATCH when the response has batches. */
 static enum verify_read fetch_more(struct verify_reader *r)
 {
+	int64_t deadline_ms = cli_now_ms() + r->empty_wait_ms;
 	struct verify_log *log = &r->log;
 
 	r->at = r->n_whole = 0;
@@ -186,6 +187,11 @@ static enum verify_read fetch_more(struct verify_reader *r)
 		if (++n_empty < EMPTY_FETCHES)
 			continue;
 		n_empty = 0;
+		if (!r->data.error_code && cli_now_ms() < deadline_ms) {
+			cli_sleep_ms(FETCH_WAIT_MS);
+			continue;
+		}
+		r->has_skipped |= !r->data.error_code;
 		log->position = r->is_decided ? log->decided_end : log->read_end;
 	}
 	return VERIFY_READ_END;

@@ -13,6 +13,9 @@ struct verify_reader {
 	int32_t follower; /* to fetch from, within the leader's bounds; ROUTES_NO_BROKER: none */
 	void (*on_fetched)(void *arg, const struct verify_log *, int64_t bytes); /* may be NULL */
 	void *arg;
+	/* An empty response below the end may mean compaction, or slow tiered storage. */
+	int64_t empty_wait_ms; /* for how long to fetch again, before the rest is skipped */
+	bool has_skipped;
 	/* the response */
 	struct fetch_response_partition data;
 	int64_t at, n_whole; /* bytes of its records that were read, and that are whole batches */

@@ -137,6 +137,7 @@ INDEPENDENT = [
     Row(f"mirror failover failed {SOURCE} --yes", effect=("mirror describe failed", "failed failed-over")),
     Row(f"mirror reverse reversed {SOURCE} --reverse-from {{direct}} --reverse-config direct.properties --yes",
         "reversed-0 rejoin 7", "reversed-1 rejoin 11"),
+    Row(f"mirror can-stop-source retired {SOURCE}", "records ok - 18 are equal"),
     Row("mirror delete removed --yes", effect=("mirror list", lacks("removed"))),
 
     Row("backup create new-backup t", effect=("backup verify new-backup", "records 18, .* intact")),
@@ -300,7 +301,7 @@ SEQUENTIAL = [
     Row("quorum recover recovered --id 101 --from-brokers --yes", "only voter of cluster {cluster_id}", "2 of 2 brokers", before=stop_controllers),
 ]
 
-MIRRORS = ("shown", "altered", "paused", "resumed", "promoted", "failed", "reversed", "removed")
+MIRRORS = ("shown", "altered", "paused", "resumed", "promoted", "failed", "reversed", "removed", "retired")
 TRASH = ("undeleted", "listed", "lost", "junk")
 FILLED = ("t", "trimmed", "table", *TRASH)
 EMPTY = ("bench-produce", "bench-latency", "fed", "followed", "joined", "queue", "watched", "swapped", "grown",
@@ -392,6 +393,8 @@ def create_mirrors(c, source):
     for name in MIRRORS:
         wait_caught_up(c, source, name)
     c.weir("mirror", "pause", "resumed")
+    c.weir("mirror", "alter", "retired", "--exclude-topics", ".*")
+    c.weir("mirror", "failover", "retired", "--yes")
     c.weir("mirror", "failover", "removed", "--yes", "--source-config", source.client_file)
 
 

@@ -166,7 +166,7 @@ def run(c, *args, code=0, says=()):
 @functools.cache
 def read_shapes():
     text = subprocess.run([WEIR, "reference"], stdout=subprocess.PIPE, text=True, check=True).stdout
-    return dict(re.findall(r"^## weir mirror (\w+)\n.*?^`-o json`: `([^\n]*)`$", text, re.M | re.S))
+    return dict(re.findall(r"^## weir mirror ([\w-]+)\n.*?^`-o json`: `([^\n]*)`$", text, re.M | re.S))
 
 
 def run_json(c, verb, *args, code=0):

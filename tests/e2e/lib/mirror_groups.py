@@ -36,6 +36,12 @@ def commit(c, group, topic, offset, epoch=-1, metadata="", member=None):
                     topics=[{"name": topic, "partitions": [row]}])
 
 
+def reset_share(c, group, topic, offset):
+    ask_coordinator(c, group, "AlterShareGroupOffsets", 0,
+                    lambda r: not r["error_code"] and not r["responses"][0]["partitions"][0]["error_code"],
+                    topics=[{"topic_name": topic, "partitions": [{"partition_index": 0, "start_offset": offset}]}])
+
+
 def read_commit(c, group, topic):
     row = ask_coordinator(c, group, "OffsetFetch", 7, lambda r: not r["error_code"],
                           topics=[{"name": topic, "partition_indexes": [0]}])["topics"][0]["partitions"][0]

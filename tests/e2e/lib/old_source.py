@@ -36,6 +36,7 @@ class OldSource:
         self.versions = dict(HIGHEST_VERSIONS)
         self.change_configs: Callable[[bytes], bytes] = lambda response: response
         self.change_records: Callable[[bytes], bytes] = lambda records: records
+        self.n_empty_fetches = 0    # so many responses lose their records, as with throttled tiered storage
         self.fetches: list[dict[str, Any]] = []    # the requests
 
     def __enter__(self) -> Self:
@@ -85,6 +86,10 @@ class OldSource:
         elif name == "Metadata":
             body["brokers"] = [{**broker, "port": self.port} for broker in body["brokers"]]
             body["topics"] = [{**topic, "topic_id": bytes(16)} for topic in body["topics"]]
+        elif self.n_empty_fetches > 0:
+            self.n_empty_fetches -= 1
+            for topic in body["responses"]:
+                topic["partitions"] = [{**partition, "records": b""} for partition in topic["partitions"]]
         else:
             self.fetches.append(codec.take(Reader(request[10 + client_id_bytes + codec.compact:]), sides["request"]))
             for topic in body["responses"]:
