@@ -33,7 +33,8 @@ struct verification {
 	int64_t rate, sync_wait_ms;
 	int64_t records, bytes;
 	int32_t n_same, n_empty, n_different, n_failed;
-	int failure_code; /* of the first */
+	bool has_evidence; /* a partition was compared, or is empty at the source */
+	int failure_code;  /* of the first */
 };
 
 static const struct out_column columns[] = {
@@ -136,6 +137,7 @@ static void add_result(struct verification *v, struct str topic, int32_t partiti
 		       const struct verify_reader reader[VERIFY_SIDES])
 {
 	int64_t source_start = reader[VERIFY_SOURCE].log.start;
+	bool has_records = source_start < reader[VERIFY_SOURCE].log.end;
 	bool is_empty = r->start == r->end && (r->lag > 0 || source_start < r->start);
 	const char *note = NULL;
 
@@ -150,7 +152,8 @@ static void add_result(struct verification *v, struct str topic, int32_t partiti
 		note = arena_printf(&v->cli->mem, "the source also has older offsets, from %lld",
 				    (long long)source_start)
 			       .at;
-	if (is_empty && r->lag > 0)
+	v->has_evidence |= !is_empty || !has_records;
+	if (is_empty && has_records && r->lag > 0)
 		count_unknown(v, CLI_PARTLY);
 	v->n_empty += is_empty;
 	v->n_same += !is_empty;
@@ -467,7 +470,7 @@ static int conclude(struct verification *v)
 			"the comparison is incomplete: %d of the topics and partitions could "
 			"not be compared",
 			v->n_failed);
-	if (v->n_same == 0)
+	if (!v->has_evidence)
 		return cli_fail(cli, CLI_PARTLY, "mirror %s has nothing that could be compared",
 				v->mirror->name);
 	if (!out_is_for_people(cli))
@@ -590,8 +593,10 @@ int cmd_mirror_verify(struct cli *cli)
 		code = cli_fail(cli, CLI_MISSING,
 				"no mirror %s copies to this cluster: see weir mirror list",
 				m.name);
-	code = code ? code : source_cluster_open_by_flags(cli, m.record, &source);
-	code = code ? code : verify_mirror(&m, &source.cli, rate);
+	if (!code && m.record) {
+		code = source_cluster_open_by_flags(cli, m.record, &source);
+		code = code ? code : verify_mirror(&m, &source.cli, rate);
+	}
 	source_cluster_close(&source);
 	mirror_state_free(&m);
 	return code;
