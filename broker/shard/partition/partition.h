@@ -140,7 +140,7 @@ struct partition {
 	struct list waits; /* parked acks=all appends, by required offset (delayed_produce.h) */
 	int32_t laggard;   /* as it was before the step, while is_stepping */
 	bool is_stepping;
-	struct suspect suspect;
+	struct suspicion suspect;
 	struct list watches;    /* parked reads (read.h) */
 	struct list cold_loads, disk_waiters, in_refused_reads; /* cold_read.c */
 	/* On the shard's list of high watermarks that followers have not heard of. */

@@ -14,7 +14,7 @@ void suspects_remove(struct partition *p)
 {
 	if (p->suspect.node.next)
 		list_remove(&p->suspect.node);
-	p->suspect = (struct suspect){ 0 };
+	p->suspect = (struct suspicion){ 0 };
 }
 
 static struct outage_facts collect_facts(const struct partition *p)

@@ -8,7 +8,7 @@
 
 struct partition;
 
-struct suspect {          /* of a partition; zeroed while it is none */
+struct suspicion { /* of a partition; zeroed while it is none */
 	struct list node;
 	struct outage outage;
 	int64_t unserved_ms; /* since when its leader or coordinator is not ready; 0: it is */
