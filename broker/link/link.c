@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #include "broker/link/link_priv.h"
+#include "broker/link/peer_watch.h"
 #include "broker/link/watchdog.h"
 #include "broker/shard/balance/disk_choices.h"
 #include "broker/shard/balance/load_reporter.h"
@@ -86,6 +87,7 @@ struct ctllink *ctllink_new(struct shard *zero, struct watchdog *watchdog)
 	l->pulse = pulse_new(l->broker);
 	l->watchdog = watchdog;
 	l->isolation = isolation_new(zero);
+	l->peer_watch = peer_watch_new(zero);
 	timer_init(&l->retry, dial, l);
 	timer_init(&l->heartbeat, on_heartbeat_timer, l);
 	timer_init(&l->shutdown, on_shutdown_timer, l);
@@ -104,6 +106,7 @@ void ctllink_free(struct ctllink *l)
 	ctllink_look_end(l);
 	pulse_free(l->pulse);
 	isolation_free(l->isolation);
+	peer_watch_free(l->peer_watch);
 	ctllink_meta_free(l);
 	secret_watch_free(l->secret_watch);
 	arena_fini(&l->arena);
@@ -117,6 +120,7 @@ void ctllink_stop(struct ctllink *l)
 	rpc_close(l->rpc);
 	ctllink_end_probes(l);
 	ctllink_look_end(l);
+	peer_watch_stop(l->peer_watch);
 	pulse_tell(l->pulse, NULL, -1);
 	watchdog_set_controller(l->watchdog, NULL, -1);
 	isolation_stop_checks(l->isolation);
@@ -529,6 +533,7 @@ static void on_heartbeat_timer(void *arg)
 	if (l->state != CTL_REGISTERED)
 		return;
 	beat(l);
+	peer_watch_send_probes(l->peer_watch, l->allowance_ms);
 	timer_after_ms(l->env, &l->heartbeat, l->broker->conf->heartbeat_ms);
 }
 
@@ -557,6 +562,7 @@ static void beat(struct ctllink *l)
 		if (atomic_load(&dirs->v[i].offline) && !dirs->v[i].is_unusable)
 			offline[in.n_offline_log_dirs++] = uuid_bytes(&dirs->v[i].id);
 	condition_fill(&condition, l->broker, &l->beat_arena);
+	peer_watch_report(l->peer_watch, &l->beat_arena, condition.message.findings);
 	in.condition = &condition.message;
 	request.body_case = WEIR__REQUEST__BODY_HEARTBEAT;
 	request.heartbeat = &in;

@@ -37,6 +37,7 @@ struct ctllink {
 	struct pulse *pulse;   /* NULL: one shard */
 	struct watchdog *watchdog; /* NULL: none */
 	struct isolation *isolation;
+	struct peer_watch *peer_watch;
 	struct timer retry, heartbeat;
 	int64_t broker_epoch; /* -1 before the first registration */
 	int64_t sent_applied;

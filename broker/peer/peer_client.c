@@ -43,7 +43,7 @@ struct peer_client {
 	struct list ending;  /* their connection has ended, and they are being told */
 	struct due *due;     /* oldest first */
 	int32_t n_due, cap_due;
-	const char *tls_refusal; /* the connection's, while its end is reported */
+	const char *tls_refusal, *sasl_refusal; /* the connection's, while its end is reported */
 	int n_held;
 	bool is_over;
 };
@@ -136,6 +136,11 @@ static int64_t get_timeout_ms(const struct peer_client *r)
 const char *peer_get_tls_refusal(const struct peer_client *r)
 {
 	return r->tls_refusal;
+}
+
+const char *peer_get_sasl_refusal(const struct peer_client *r)
+{
+	return r->sasl_refusal;
 }
 
 void peer_retry_now(struct peer_client *r)
@@ -262,9 +267,14 @@ static void on_timeout(void *arg)
 
 /* ---- the connection -------------------------------------------------------------------------- */
 
+static struct tls_context *get_tls(const struct peer_client *r)
+{
+	return r->conf.is_foreign ? r->conf.tls : r->env->to_brokers;
+}
+
 static bool dial(struct peer_client *r)
 {
-	struct tls_context *tls = r->conf.is_foreign ? r->conf.tls : r->env->to_brokers;
+	struct tls_context *tls = get_tls(r);
 	struct peer_addr at;
 
 	if (!r->conf.find(r->arg, &at))
@@ -312,10 +322,13 @@ static void continue_setup(struct peer_client *r, const struct buf *frame)
 	text_printf(&why, "it ");
 	if (setup_take_frame(&r->setup, (struct str){ (const char *)frame->at, frame->len },
 			     env_mono_us(r->env), &why)) {
-		log_warn(r->conf.area, "authentication to another broker failed",
-			 F_I64("broker", r->conf.broker), F_STR("user", r->env->as_peer->user),
-			 F_Z("why", sentence));
+		if (!r->conf.is_quiet)
+			log_warn(r->conf.area, "authentication to another broker failed",
+				 F_I64("broker", r->conf.broker),
+				 F_STR("user", r->env->as_peer->user), F_Z("why", sentence));
+		r->sasl_refusal = sentence;
 		peer_restart(r, ERR_DENIED);
+		r->sasl_refusal = NULL;
 	} else if (r->setup.request) {
 		send_frame(r, setup_encode_request(&r->setup, r->env->bufs));
 		timer_after_ms(r->env, &r->patience, get_timeout_ms(r));
@@ -393,7 +406,7 @@ static void on_down(void *arg, struct conn *conn, enum err why)
 	struct peer_client *r = arg;
 
 	r->n_held++;
-	r->tls_refusal = r->conf.tls ? r->env->peers->tls->get_refusal(conn) : NULL;
+	r->tls_refusal = get_tls(r) ? r->env->peers->tls->get_refusal(conn) : NULL;
 	fail(r, why, r->state == UP);
 	r->tls_refusal = NULL;
 	release(r);

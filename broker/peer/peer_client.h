@@ -49,6 +49,7 @@ struct peer_conf {
 	 * `tls` is (NULL: plaintext), and the owner authenticates with its first calls. */
 	bool is_foreign;
 	struct tls_context *tls;
+	bool is_quiet; /* a SASL failure is not logged: the owner reports it */
 	/* Where it is to be found now; false: nobody knows, and what waits fails. */
 	bool (*find)(void *arg, struct peer_addr *);
 	/* There is a connection.  NULL: one is made when something is asked; else at once, and anew
@@ -69,8 +70,9 @@ void peer_cancel(struct peer_call *); /* no done follows; fine if it is not in f
 int64_t peer_get_heard_us(const struct peer_client *); /* when bytes last arrived; 0: never */
 /* How long it has waited for a connection, or for any byte of a response that is due. */
 int64_t peer_get_silence_ms(const struct peer_client *);
-/* During `down`: why TLS failed; else NULL. */
+/* During `done` and `down`: why TLS or SASL failed; else NULL. */
 const char *peer_get_tls_refusal(const struct peer_client *);
+const char *peer_get_sasl_refusal(const struct peer_client *);
 /* The other side talks nonsense, or cannot go on with this connection: as if it had ended. */
 void peer_restart(struct peer_client *, enum err why);
 /* The address may be another one now: a pause ends at once. */

@@ -82,7 +82,7 @@ struct tls_ops {
 	/* Right after peers->dial: up comes when the other side has proved to be whom we dialled.
 	 * One that did not is down with ERR_DENIED, and a line in the log says why. */
 	void (*dial)(struct conn *, struct tls_context *);
-	/* In a conn's down event: why TLS failed, if its context is quiet; else NULL. */
+	/* In a conn's down event: why TLS failed; NULL if it did not. */
 	const char *(*get_refusal)(const struct conn *);
 	/* Who the certificate of the other side says it is, by ssl.principal.mapping.rules; null:
 	 * it has shown none.  From up on, for as long as the conn is there. */

@@ -104,7 +104,7 @@ struct conn {
 	void (*moved)(void *arg, struct conn *);
 	struct sockaddr_storage peer;
 	struct tls *tls; /* NULL: in the clear */
-	char *tls_refusal; /* why a quiet context failed; outlives `tls` for the down event */
+	char *tls_refusal; /* why TLS failed; outlives `tls` for the down event */
 };
 
 static inline struct loop *loop_of(struct env *e)

@@ -367,11 +367,9 @@ static enum err fail(struct conn *c, int code)
 
 	if (!why)
 		return code == SSL_ERROR_SYSCALL && number ? sock_err(number) : ERR_CLOSED;
-	if (tls_context_look(c->tls->context)->is_quiet) {
-		c->tls_refusal =
-			memcpy(mem_grow(c->tls_refusal, REFUSAL_BYTES), why, REFUSAL_BYTES);
+	c->tls_refusal = memcpy(mem_grow(c->tls_refusal, REFUSAL_BYTES), why, REFUSAL_BYTES);
+	if (tls_context_look(c->tls->context)->is_quiet)
 		return ERR_DENIED;
-	}
 	net_peers.name(c, peer, sizeof(peer));
 	log_warn("net",
 		 c->tls->host ? "the TLS handshake of an outgoing connection failed"
