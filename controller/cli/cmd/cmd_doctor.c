@@ -3,11 +3,14 @@
  * A client asks one address and is then sent to the addresses that brokers advertise; most trouble
  * lies in the second step.  So every advertised address is resolved, dialled and asked. */
 #include "common/base/text.h"
+#include "common/base/version.h"
 #include "common/meta/health/health.h"
+#include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/client/cluster.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/view.h"
+#include "kafka/api_versions.h"
 #include "kafka/apis.h"
 
 #include <inttypes.h>
@@ -17,36 +20,26 @@
 #define ASK_MS 3000
 #define SLOW_MS 100
 #define FILES_MIN 1024
-
-enum result { FINE, DOUBTFUL, BROKEN };
+#define IDENTITY_VERSION 5 /* of ApiVersions: it names the expected node (KIP-1242) */
 
 struct doctor {
 	struct out out;
-	int broken;
+	enum grade worst;
 };
 
-static void say(struct doctor *d, const char *what, enum result f, const char *detail)
+static void say(struct doctor *d, const char *what, enum grade f, const char *detail)
 {
-	static const char *const words[] = { "ok", "doubtful", "broken" };
-	static const enum out_color colors[] = { OUT_GREEN, OUT_YELLOW, OUT_RED };
+	static const char *const words[] = { "ok", "doubtful", "broken", "unknown" };
+	static const enum out_color colors[] = { OUT_GREEN, OUT_YELLOW, OUT_RED, OUT_YELLOW };
 
 	out_z(&d->out, what);
 	d->out.color = colors[f];
 	out_z(&d->out, words[f]);
 	out_z(&d->out, detail);
-	d->broken += f == BROKEN;
+	d->worst = grade_combine(d->worst, f);
 }
 
 /* ---- brokers ------------------------------------------------------------------------------- */
-
-static enum err ask_metadata(struct cli *cli, struct addr at, int64_t *took_ms)
-{
-	int64_t began_ms = cli_now_ms();
-	enum err e = kafka_knock(cli, at, began_ms + ASK_MS);
-
-	*took_ms = cli_now_ms() - began_ms;
-	return e;
-}
 
 static bool is_loopback(const char *host)
 {
@@ -81,23 +74,57 @@ static const char *why_text(struct cli *cli, enum err e, const char *host)
 	return err_text(e);
 }
 
-static void check_broker(struct doctor *d, const struct image_broker *b)
+/* Metadata shows that requests are served; ApiVersions works even without authentication. */
+static enum grade probe_broker(struct cli *cli, struct addr at, int32_t id, const char *cluster_id,
+			       const char **detail)
+{
+	struct api_versions_request in = { .client_software_name = STR("weir"),
+					   .client_software_version = STR(WEIR_VERSION),
+					   .cluster_id = str_of(cluster_id),
+					   .node_id = id };
+	struct api_versions_response out = { 0 };
+	int64_t began_ms = cli_now_ms();
+	enum err e = kafka_knock(cli, at, began_ms + ASK_MS);
+	int64_t took_ms = cli_now_ms() - began_ms;
+
+	if (e) {
+		*detail = why_text(cli, e, at.host);
+		return GRADE_CRITICAL;
+	}
+	e = cluster_request_at(
+		cli, at, requests_make_call(API_API_VERSIONS, IDENTITY_VERSION, &in, &out), ASK_MS);
+	if (!e && out.error_code == KERR_REBOOTSTRAP_REQUIRED) {
+		*detail = "another broker or cluster responds there: correct advertised.listeners";
+		return GRADE_CRITICAL;
+	}
+	if (e || out.error_code != KERR_NONE) {
+		*detail = arena_printf(&cli->mem,
+				       "a broker responds, but does not confirm its id: %s",
+				       e ? err_text(e) : kerr_text(out.error_code))
+				  .at;
+		return GRADE_UNKNOWN;
+	}
+	*detail = arena_printf(&cli->mem, "responds in %" PRId64 " ms", took_ms).at;
+	return took_ms >= SLOW_MS ? GRADE_WARNING : GRADE_OK;
+}
+
+static void check_broker(struct doctor *d, const struct view *v, const struct image_broker *b)
 {
 	struct cli *cli = d->out.cli;
 	const char *what = arena_printf(&cli->mem, "broker %d", b->id).at;
 	struct addr at;
-	int64_t took_ms;
-	enum err e;
+	const char *detail;
+	enum grade grade;
 
 	if (b->is_fenced || b->n_endpoints == 0) {
-		say(d, what, BROKEN,
+		say(d, what, GRADE_CRITICAL,
 		    "the controller receives no heartbeats from this broker; see: weir brokers "
 		    "describe");
 		return;
 	}
 	at = cluster_find_address(cli, b->id);
 	if (is_loopback(at.host) && asked_from_afar(cli)) {
-		say(d, what, BROKEN,
+		say(d, what, GRADE_CRITICAL,
 		    arena_printf(&cli->mem,
 				 "the broker advertises %s, which sends every client to its own "
 				 "machine: set advertised.listeners",
@@ -105,28 +132,27 @@ static void check_broker(struct doctor *d, const struct image_broker *b)
 			    .at);
 		return;
 	}
-	e = ask_metadata(cli, at, &took_ms);
-	say(d, what,
-	    e                    ? BROKEN
-	    : took_ms >= SLOW_MS ? DOUBTFUL
-				 : FINE,
-	    arena_printf(&cli->mem, "%s:%d   %s", at.host, at.port,
-			 e ? why_text(cli, e, at.host)
-			   : arena_printf(&cli->mem, "responds in %" PRId64 " ms", took_ms).at)
-		    .at);
+	grade = probe_broker(cli, at, b->id, v->controller->cluster_id, &detail);
+	say(d, what, grade, arena_printf(&cli->mem, "%s:%d   %s", at.host, at.port, detail).at);
 }
 
 /* ---- the rest ------------------------------------------------------------------------------ */
+
+static bool has_active_controller(const Weir__ControllerState *c)
+{
+	return c->id >= 0 && (!c->has_active || c->active >= 0);
+}
 
 static void check_controller(struct doctor *d, const struct view *v)
 {
 	const Weir__ControllerState *c = v->controller;
 	struct cli *cli = d->out.cli;
 
-	if (c->id < 0 || (c->has_active && c->active < 0))
-		say(d, "controller", BROKEN, "no controller is active: metadata cannot change");
+	if (!has_active_controller(c))
+		say(d, "controller", GRADE_CRITICAL,
+		    "no controller is active: metadata cannot change");
 	else
-		say(d, "controller", c->n_silent_voters ? DOUBTFUL : FINE,
+		say(d, "controller", c->n_silent_voters ? GRADE_WARNING : GRADE_OK,
 		    arena_printf(&cli->mem, "%d is active, %zu of %zu respond",
 				 c->has_active ? c->active : c->id,
 				 size_max(c->n_voters, 1) - c->n_silent_voters,
@@ -141,7 +167,7 @@ static void check_metadata(struct doctor *d, const struct view *v)
 		int64_t lag = v->controller->log_end - b->metadata_offset;
 
 		if (b->connected && b->has_metadata_offset && lag > 1000)
-			say(d, "metadata", DOUBTFUL,
+			say(d, "metadata", GRADE_WARNING,
 			    arena_printf(&d->out.cli->mem,
 					 "broker %d is %" PRId64 " records behind the controller",
 					 b->id, lag)
@@ -149,20 +175,57 @@ static void check_metadata(struct doctor *d, const struct view *v)
 	}
 }
 
-static void say_finding(struct doctor *d, struct finding f)
+static void say_finding(struct doctor *d, struct finding f, enum grade grade)
 {
 	for (int i = 0; i < i32_min(f.n_told, FINDING_TOLD_MAX); i++)
-		say(d, f.check, DOUBTFUL, f.told[i]);
+		say(d, f.check, grade, f.told[i]);
 }
 
-static void say_reported(struct doctor *d, const struct view *v, enum node_check check)
+static void say_reported(struct doctor *d, const struct view *v)
 {
-	struct finding f = { .check = node_checks[check].name };
-	Weir__NodeFindings *all = findings_new(&d->out.cli->mem);
+	static const enum node_check checks[] = {
+		CHECK_SETTINGS, CHECK_REGISTRATIONS, CHECK_PEERS,
+		CHECK_WRITES,   CHECK_SERVING,       CHECK_COMMITS
+	};
+	struct arena *mem = &d->out.cli->mem;
+	Weir__NodeFindings *all = findings_new(mem);
 
-	findings_merge_check(&d->out.cli->mem, all, v->controller->findings, check);
-	finding_add_reported(&d->out.cli->mem, &f, all, check);
-	say_finding(d, f);
+	findings_merge(mem, all, v->controller->findings);
+	for (size_t i = 0; i < v->controller->n_brokers; i++) {
+		const Weir__BrokerState *b = v->controller->brokers[i];
+
+		if (b->connected && b->condition)
+			findings_merge(mem, all, b->condition->findings);
+	}
+	for (size_t i = 0; i < ARRAY_LEN(checks); i++) {
+		struct finding f = { .check = node_checks[checks[i]].name };
+
+		finding_add_reported(mem, &f, all, checks[i]);
+		say_finding(d, f, f.grade);
+	}
+}
+
+static void say_unchecked(struct doctor *d, const struct view *v)
+{
+	const struct cli *cli = d->out.cli;
+
+	if (cli->unseen & WEIR__HIDDEN_PART__HIDDEN_CONFIGS)
+		say(d, "defaults", GRADE_UNKNOWN,
+		    "ACLs hide configs: this check needs describe-configs on the cluster and all "
+		    "topics");
+	if (cli->unseen & WEIR__HIDDEN_PART__HIDDEN_CLUSTER)
+		say(d, "node reports", GRADE_UNKNOWN,
+		    "ACLs hide what the nodes report: this check needs describe on the cluster");
+	else if (!has_active_controller(v->controller))
+		say(d, "node reports", GRADE_UNKNOWN,
+		    "only an active controller knows what the nodes report");
+}
+
+static int choose_exit_code(const struct doctor *d)
+{
+	if (d->worst == GRADE_UNKNOWN)
+		return d->out.cli->unseen ? CLI_DENIED : CLI_FAILED;
+	return d->worst == GRADE_CRITICAL ? CLI_FAILED : CLI_OK;
 }
 
 static void check_here(struct doctor *d)
@@ -171,7 +234,7 @@ static void check_here(struct doctor *d)
 
 	if (getrlimit(RLIMIT_NOFILE, &files) != 0)
 		return;
-	say(d, "open files", files.rlim_cur < FILES_MIN ? DOUBTFUL : FINE,
+	say(d, "open files", files.rlim_cur < FILES_MIN ? GRADE_WARNING : GRADE_OK,
 	    arena_printf(&d->out.cli->mem,
 			 "this shell's limit is %llu; a broker needs one for each client, and is "
 			 "faster with three for each busy partition",
@@ -186,7 +249,7 @@ static int cmd_doctor(struct cli *cli)
 		{ "RESULT", "result", OUT_LEFT },
 		{ "DETAIL", "detail", OUT_LEFT },
 	};
-	struct doctor d = { .broken = 0 };
+	struct doctor d = { .worst = GRADE_OK };
 	struct view v;
 	int code = view_load(cli, &v);
 
@@ -195,23 +258,24 @@ static int cmd_doctor(struct cli *cli)
 	out_begin(&d.out, cli, "DoctorReport", columns, ARRAY_LEN(columns));
 	check_controller(&d, &v);
 	for (int32_t i = 0; i < v.image->n_brokers; i++)
-		check_broker(&d, v.image->brokers[i]);
-	say_finding(&d, health_of_defaults(&cli->mem, v.image));
-	say_finding(&d, health_of_clocks(&cli->mem, v.controller));
-	say_reported(&d, &v, CHECK_SETTINGS);
-	say_reported(&d, &v, CHECK_REGISTRATIONS);
+		check_broker(&d, &v, v.image->brokers[i]);
+	say_finding(&d, health_of_defaults(&cli->mem, v.image), GRADE_WARNING);
+	say_finding(&d, health_of_clocks(&cli->mem, v.controller), GRADE_WARNING);
+	say_reported(&d, &v);
+	say_unchecked(&d, &v);
 	check_metadata(&d, &v);
 	check_here(&d);
 	out_end(&d.out);
 	view_fini(&v);
-	return d.broken ? CLI_FAILED : CLI_OK;
+	return choose_exit_code(&d);
 }
 
 const struct cmd doctor_commands[] = {
 	{ "doctor", "", 0, 0, "check that a client on this machine can use the cluster",
-	  "Resolves each broker's advertised address, connects to it and sends a request. Exit\n"
-	  "code 1 if a check fails. Also reports brokers whose defaults for retention or\n"
-	  "cleanup.policy differ.",
+	  "Connects to each broker's advertised address and checks that this broker responds\n"
+	  "there. Also shows failing writes, commits and connections between brokers, and\n"
+	  "brokers whose defaults for retention or cleanup.policy differ. Exit code 1 if a\n"
+	  "result is broken or unknown, and 5 if it is unknown because of ACLs.",
 	  "weir doctor -b broker-1.example.net:9092",
 	  .json = "DoctorReport[check:str result:str detail:str]", .run = cmd_doctor },
 	{ 0 },
