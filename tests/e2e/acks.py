@@ -12,11 +12,13 @@ from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 # Followers that are paused must stay in the ISR for the length of a story.
 PATIENT = {"conf": {"replica.lag.time.max.ms": 60000},
            "controller_conf": {"broker.session.timeout.ms": 60000, "broker.stall.max.ms": 60000}}
+API_VERSIONS_BYTES_MIN = 400    # an idle fetch gets far less
 
 
 def unread(pid, port):
-    """Bytes that wait in the process's sockets to that port."""
-    return sum(int(r[4].split(":")[1], 16) for r in live.connections(pid, port))
+    """Bytes that wait in the process's sockets to that port, except the response to a health probe."""
+    sizes = [int(r[4].split(":")[1], 16) for r in live.connections(pid, port)]
+    return sum(n for n in sizes if n < API_VERSIONS_BYTES_MIN)
 
 
 def deafen(c, leader, followers):
