@@ -26,6 +26,7 @@ struct watched_peer {
 	struct peer_call call;
 	int64_t next_ms;
 	int n_failures; /* in a row, up to FAILURES_MIN */
+	bool has_responded;
 	char why[WHY_BYTES];
 };
 struct peer_watch {
@@ -65,12 +66,15 @@ static const char *explain_error(const struct watched_peer *p, enum err e)
 }
 
 /* NULL: the expected broker responded.  Every version of the response begins with its error. */
-static const char *explain_response(struct reader *r)
+static const char *explain_response(const struct watched_peer *p, struct reader *r)
 {
+	const struct image_broker *b = image_broker(p->watch->zero->image, p->id);
 	int16_t code = reader_i16(r);
 
 	if (r->bad)
 		return err_text(ERR_CORRUPT);
+	if (code == KERR_UNSUPPORTED_VERSION && b && !b->knows_mirrors)
+		return NULL; /* 0.1.0 cannot confirm its id */
 	if (code == KERR_REBOOTSTRAP_REQUIRED || code == KERR_UNSUPPORTED_VERSION)
 		return "another broker or cluster responds there: correct its advertised.listeners";
 	return code == KERR_NONE ? NULL : kerr_text(code);
@@ -79,11 +83,12 @@ static const char *explain_response(struct reader *r)
 static void on_response(struct peer_call *call, enum err e, struct reader *r)
 {
 	struct watched_peer *p = CONTAINER_OF(call, struct watched_peer, call);
-	const char *why = e ? explain_error(p, e) : explain_response(r);
+	const char *why = e ? explain_error(p, e) : explain_response(p, r);
 	int64_t now_ms = env_mono_ms(p->watch->zero->env);
 	bool is_rejected = e == ERR_DENIED || e == ERR_CLOSED;
 
 	if (!why) {
+		p->has_responded = true;
 		p->n_failures = 0;
 		p->next_ms = now_ms + INTERVAL_MS;
 		return;
@@ -197,15 +202,17 @@ void peer_watch_report(const struct peer_watch *w, struct arena *mem, Weir__Node
 	findings_add(mem, all, CHECK_PEERS, GRADE_OK, "no broker's probes of another keep failing");
 	LIST_FOR (p, &w->peers, struct watched_peer, node) {
 		struct peer_addr at;
+		enum grade grade = p->n_failures < FAILURES_MIN ? GRADE_UNKNOWN : GRADE_WARNING;
 
-		if (p->n_failures < FAILURES_MIN || !is_current(p))
+		if (p->n_failures == 0 || (grade == GRADE_UNKNOWN && p->has_responded) ||
+		    !is_current(p))
 			continue;
 		if (find_address(p, &at))
-			findings_add(mem, all, CHECK_PEERS, GRADE_WARNING,
+			findings_add(mem, all, CHECK_PEERS, grade,
 				     "broker %d cannot use broker %d at %s:%d: %s", self, p->id,
 				     words_shown(mem, at.host), at.port, words_shown(mem, p->why));
 		else
-			findings_add(mem, all, CHECK_PEERS, GRADE_WARNING,
+			findings_add(mem, all, CHECK_PEERS, grade,
 				     "broker %d advertises no listener that matches the "
 				     "inter.broker.listener.name of broker %d",
 				     p->id, self);

@@ -345,8 +345,7 @@ void finding_add_reported(struct arena *mem, struct finding *f, const Weir__Node
 		f->n_told += r->count - (int32_t)r->n_details;
 	f->grade = grade_combine(f->grade, (enum grade)r->grade);
 	/* Brokers that cannot connect to each other cannot replicate. */
-	f->can_wait =
-		f->grade != GRADE_CRITICAL && !(check == CHECK_PEERS && f->grade == GRADE_WARNING);
+	f->can_wait = f->grade != GRADE_CRITICAL && check != CHECK_PEERS;
 	f->next = node_checks[check].next;
 }
 

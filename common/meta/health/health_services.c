@@ -30,7 +30,7 @@ static enum grade judge_access(const struct health *h)
 	for (size_t i = 0; i < ARRAY_LEN(doubtful); i++)
 		if (get_grade(h, doubtful[i], GRADE_OK) == GRADE_CRITICAL)
 			return GRADE_UNKNOWN;
-	if (h->evidence[SOURCE_BROKERS].gap || get_grade(h, "peers", GRADE_OK) == GRADE_WARNING ||
+	if (h->evidence[SOURCE_BROKERS].gap || get_grade(h, "peers", GRADE_OK) != GRADE_OK ||
 	    get_grade(h, "reachability", GRADE_OK) != GRADE_OK)
 		return GRADE_UNKNOWN;
 	return GRADE_OK;
