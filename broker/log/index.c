@@ -127,7 +127,7 @@ static void load_entry(const struct index *ix, const uint8_t *raw, struct index_
 
 static enum err read_entries(const struct index *ix, int32_t first, int32_t n, uint8_t *to)
 {
-	size_t each = (size_t)index_entry_bytes(ix->kind), want = (size_t)n * each, got;
+	size_t each = (size_t)index_entry_bytes(ix->kind), want = (size_t)n * each, got = 0;
 	enum err e;
 
 	if (ix->no_wait && !ix->file)
