@@ -5,6 +5,8 @@ const struct builtin_plan builtin_plans[] = {
 	{ "default",
 	  "description=kills, pauses and network partitions under every kind of client\n"
 	  "duration=40s\n"
+	  "# At most this much longer, for faults that were not injected yet.\n"
+	  "overtime=10m\n"
 	  "\n"
 	  "# The local cluster.  node.NAME=VALUE sets an option of its nodes.\n"
 	  "brokers=3\n"
@@ -25,6 +27,7 @@ const struct builtin_plan builtin_plans[] = {
 	  "recovery.timeout=60s\n" },
 	{ "processes",
 	  "description=kills, stops, pauses and rolling restarts\n"
+	  "overtime=10m\n"
 	  "faults=kill, kill@leader, kill@controller, stop, stop@leader, pause, \\\n"
 	  "  pause@leader, pause@controller, kill-unreplicated, kill-last-in-sync, \\\n"
 	  "  rolling-restart\n"
@@ -32,6 +35,7 @@ const struct builtin_plan builtin_plans[] = {
 	  "quiet.duration=200ms..1s\n" },
 	{ "network", "description=partitions, isolated nodes, delays and connection resets\n"
 		     "node.replica.lag.time.max.ms=2000\n"
+		     "overtime=10m\n"
 		     "faults=partition, partition-roles, partition-one-way, isolate@leader, \\\n"
 		     "  isolate@controller, delay, reset\n"
 		     "targets=any, leader, controller\n"
@@ -40,6 +44,7 @@ const struct builtin_plan builtin_plans[] = {
 	{ "disks", "description=full disks, I/O errors, bit flips, power loss and old copies\n"
 		   "# Small segments close during the run, so that bits can flip in them.\n"
 		   "topic.internal.segment.bytes=100000\n"
+		   "overtime=10m\n"
 		   "faults=disk-full, disk-errors, bit-flip, power-loss, restore\n"
 		   "targets=any, leader\n"
 		   "fault.duration=500ms..2s\n"
@@ -48,16 +53,19 @@ const struct builtin_plan builtin_plans[] = {
 			"duration=2m\n"
 			"# Without this, no acknowledgement waits for a sync.\n"
 			"topic.flush.ack=fsync\n"
+			"overtime=10m\n"
 			"faults=disk-slow@leader, disk-hung@leader, disk-frozen@leader, \\\n"
 			"  disk-slow@controller, disk-hung@controller, disk-frozen\n"
 			"fault.duration=2s..15s\n"
 			"# A disk that is demoted repeatedly takes longer to return each time.\n"
 			"recovery.timeout=15m\n" },
 	{ "slow-network", "description=slow name lookups and a distant node\n"
+			  "overtime=10m\n"
 			  "faults=slow-lookups, distant\n"
 			  "targets=any, leader, controller\n"
 			  "fault.duration=3s..8s\n" },
 	{ "clock", "description=wall clocks that jump ahead and back\n"
+		   "overtime=10m\n"
 		   "faults=clock-ahead, clock-behind\n"
 		   "targets=any, leader, controller\n"
 		   "fault.duration=500ms..2s\n"
@@ -66,12 +74,14 @@ const struct builtin_plan builtin_plans[] = {
 	  "description=reassignments and topic deletions while nodes fail\n"
 	  "brokers=4\n"
 	  "workloads=idempotent, transactions, groups, compaction, deletion, reassignment\n"
+	  "overtime=10m\n"
 	  "faults=kill@broker, kill@leader, kill@controller, stop, pause\n"
 	  "fault.duration=100ms..2s\n"
 	  "quiet.duration=500ms..1500ms\n" },
 	{ "queue",
 	  "description=a share group with dead letters under kills, pauses and partitions\n"
 	  "workloads=queue\n"
+	  "overtime=10m\n"
 	  "faults=kill@leader, kill@broker, kill@controller, stop@leader, pause@leader, \\\n"
 	  "  partition@leader, isolate@leader, reset@leader\n"
 	  "fault.duration=500ms..3s\n"

@@ -120,6 +120,11 @@ static bool parse_timeout(struct parser *p, void *field)
 	return parse_time(p, p->at.value, ms) && (*ms > 0 || reject(p, "must be longer than 0"));
 }
 
+static bool parse_overtime(struct parser *p, void *field)
+{
+	return parse_time(p, p->at.value, field);
+}
+
 static bool parse_description(struct parser *p, void *field)
 {
 	*(const char **)field = copy_text(p, p->at.value);
@@ -168,12 +173,17 @@ static bool parse_workloads(struct parser *p, void *field)
 			 "queue");
 }
 
+static const char *const target_names[] = { "any", "broker", "leader", "controller" };
+
+const char *chaos_get_target_name(enum target_kind kind)
+{
+	return target_names[kind];
+}
+
 static bool parse_target(struct parser *p, struct str word, enum target_kind *out)
 {
-	static const char *const names[] = { "any", "broker", "leader", "controller" };
-
-	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-		if (str_same(word, str_of(names[i]))) {
+	for (size_t i = 0; i < ARRAY_LEN(target_names); i++) {
+		if (str_same(word, str_of(target_names[i]))) {
 			*out = (enum target_kind)i;
 			return true;
 		}
@@ -229,6 +239,7 @@ static const struct plan_key {
 	{ "targets", FIELD(targets), .parse = parse_targets },
 	{ "fault.duration", FIELD(fault_duration), .parse = parse_range },
 	{ "quiet.duration", FIELD(quiet_duration), .parse = parse_range },
+	{ "overtime", FIELD(overtime_ms), .parse = parse_overtime },
 	{ "recovery.timeout", FIELD(recovery_timeout_ms), .parse = parse_timeout },
 	{ "hook.timeout", FIELD(hook_timeout_ms), .parse = parse_timeout },
 };

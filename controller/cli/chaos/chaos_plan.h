@@ -34,6 +34,7 @@ struct plan_fault {
 struct chaos_plan {
 	const char *description;
 	int64_t duration_ms;
+	int64_t overtime_ms; /* after the duration, for faults that were not injected yet */
 	int32_t rounds; /* the run ends when each fault was injected this often; 0: no limit */
 
 	int32_t n_brokers, n_controllers;
@@ -59,6 +60,7 @@ must_check bool chaos_plan_parse(struct arena *, struct str text, struct chaos_p
 				 struct text *why);
 /* The i-th type of fault of all families; NULL past the last. */
 const struct fault_type *chaos_get_fault_type(int i);
+const char *chaos_get_target_name(enum target_kind); /* not of TARGET_UNSET */
 
 struct builtin_plan {
 	const char *name, *text;

@@ -216,8 +216,10 @@ static bool apply_flags(struct chaos_run *run, struct chaos_plan *plan)
 	if (!cli_duration(cli, "for", plan->duration_ms, &plan->duration_ms) ||
 	    !cli_number(cli, "seed", (time_now_ms() + getpid()) % SEEDS, &seed))
 		return false;
-	if (cli_flag(cli, "for"))
+	if (cli_flag(cli, "for")) {
 		plan->rounds = 0;
+		plan->overtime_ms = 0;
+	}
 	run->seed = (uint64_t)seed;
 	run->keeps_data = cli_switch(cli, "keep");
 	run->avoids_namespaces = cli_switch(cli, "no-namespaces");
@@ -256,15 +258,15 @@ const struct cmd chaos_commands[] = {
 	  "one, Weir or Apache Kafka; there it creates its own topics, and its only faults are\n"
 	  "the plan's hooks. Ctrl-C undoes the active fault and checks the records so far.\n"
 	  "Exit code 1 if the check finds an anomaly that the plan's settings do not allow, a\n"
-	  "node crashes, a hook fails, or the cluster does not recover; 4 if the run is\n"
-	  "inconclusive, for example because it was interrupted or injected no fault.",
+	  "node crashes, a hook fails, or the cluster or a workload does not recover; 4 if the\n"
+	  "run is inconclusive, for example because it was interrupted or left out a fault.",
 	  "weir chaos run\nweir chaos run --plan network --for 5m --seed 7\n"
 	  "weir chaos run --plan hooks.properties -b kafka1:9092 --yes",
 	  .json = VERDICT_JSON, .run = cmd_chaos_run,
 	  .flags = { { "plan", 0, "NAME|FILE",
 		       "a built-in plan or a plan file (default: default; with -b: none)" },
 		     { "for", 0, "TIME",
-		       "how long to run, instead of the plan's duration and rounds" },
+		       "how long to run, instead of the plan's duration, overtime and rounds" },
 		     { "seed", 0, "N",
 		       "decides the order and times of the faults (default: random)" },
 		     { "dir", 0, "DIR",

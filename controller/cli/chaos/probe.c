@@ -132,6 +132,7 @@ static bool is_quorum_whole(struct probe *p, struct cluster_state *s, struct tex
 		text_printf(why, "no controller is active");
 		return false;
 	}
+	p->epoch_sum += quorum->leader_epoch;
 	for (int32_t i = 0; i < quorum->n_current_voters; i++) {
 		if (quorum->current_voters[i].log_end_offset < quorum->high_watermark) {
 			text_printf(why, "controller %d is behind",
@@ -157,6 +158,10 @@ static bool check_recovery(struct probe *p, struct text *why)
 		    !is_in_sync(p, &other.metadata, why))
 			return false;
 	}
+	p->epoch_sum = 0;
+	for (int32_t t = 0; t < first.metadata.n_topics; t++)
+		for (int32_t i = 0; i < first.metadata.topics[t].n_partitions; i++)
+			p->epoch_sum += first.metadata.topics[t].partitions[i].leader_epoch;
 	return !p->has_quorum || is_quorum_whole(p, &first, why);
 }
 

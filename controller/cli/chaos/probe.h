@@ -17,6 +17,7 @@ struct probe {
 	bool checks_all_topics; /* also the internal ones must recover */
 	int32_t n_brokers;      /* at the start */
 	bool has_quorum;        /* DescribeQuorum worked at the start */
+	int64_t epoch_sum;      /* of all leaders, when probe_is_recovered last succeeded */
 };
 
 struct probe_target {

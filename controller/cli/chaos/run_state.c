@@ -3,6 +3,7 @@
 
 #include "controller/cli/base/terminal.h"
 #include "controller/cli/chaos/testbed/testbed.h"
+#include "controller/cli/chaos/workload/workload.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -201,6 +202,7 @@ bool run_await_recovery(struct chaos_run *run, struct text *why)
 
 	for (;;) {
 		const struct local_node *down;
+		bool is_whole;
 
 		run_tick(run, TICK_MS);
 		text_init(why, why->at, why->cap);
@@ -208,12 +210,14 @@ bool run_await_recovery(struct chaos_run *run, struct text *why)
 			text_printf(why, "%s %d is down", down->role, down->id);
 			return false;
 		}
-		if (probe_is_recovered(&run->probe, why)) {
-			if (run->progress.last_acknowledged_us > began_us)
-				return true;
-			text_printf(why, "no record is being acknowledged");
-		}
-		if (run_get_interruption())
+		run->stall = workload_find_stalled(run->workload, &run->progress, began_us);
+		is_whole = probe_is_recovered(&run->probe, why);
+		if (is_whole && !run->stall)
+			return true;
+		if (is_whole)
+			text_printf(why, "%s", run->stall);
+		/* A run that only watches can pass after Ctrl-C, so its clients get their time. */
+		if (run_get_interruption() && (!is_whole || run->plan->n_faults))
 			deadline_ms = i64_min(deadline_ms, cli_now_ms() + INTERRUPTED_RECOVERY_MS);
 		if (cli_now_ms() >= deadline_ms)
 			return false;

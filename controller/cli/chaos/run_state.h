@@ -21,6 +21,11 @@ struct chaos_run {
 	struct workload *workload;
 	struct probe probe;
 	int32_t n_faults, n_injected; /* with and without those that were skipped */
+	struct fault_coverage {
+		int32_t n_skipped;
+		bool is_injected;
+	} coverage[PLAN_LIST_MAX]; /* for each of the plan's faults */
+	const char *stall;         /* of a workload, in the last wait for recovery; or NULL */
 	int32_t n_moves_tried, n_moves;
 	char move_error[RUN_TEXT_BYTES];
 	int64_t next_move_ms;
@@ -56,8 +61,8 @@ void run_print(struct chaos_run *, const char *fmt, ...) printf_like(2, 3);
 /* Sleeps for at most a tenth of a second, and updates the progress display. */
 void run_tick(struct chaos_run *, int64_t max_ms);
 void run_clear_status(struct chaos_run *); /* before other code prints */
-/* Waits until the cluster has recovered, at most for the plan's timeout.  False: it has not, or a
- * node is down, and `why` says what is wrong. */
+/* Waits until the cluster and every workload have recovered, at most for the plan's timeout.
+ * False: they have not, or a node is down, and `why` says what is wrong. */
 must_check bool run_await_recovery(struct chaos_run *, struct text *why);
 /* A node of the run's own cluster whose process has ended; NULL: there is none. */
 struct local_node *run_find_down_node(struct chaos_run *);

@@ -9,6 +9,7 @@
 #include "controller/cli/base/times.h"
 #include "controller/cli/chaos/faults/hook.h"
 #include "controller/cli/chaos/inspection.h"
+#include "controller/cli/chaos/provenance.h"
 #include "controller/cli/chaos/schedule.h"
 #include "controller/cli/chaos/testbed/testbed.h"
 #include "controller/cli/chaos/workload/workload.h"
@@ -25,6 +26,8 @@
 
 #define MOVE_INTERVAL_MS 700
 #define SKIP_PAUSE_MS 200
+#define SKIPS_MAX 10 /* after which a fault gets no overtime */
+#define EFFECT_PROBE_MS 500
 #define TARGET_WAIT_MS 30000
 #define FINAL_READ_MS 120000 /* and 1 ms for every ten records */
 #define PROBE_PAUSE_MS 200
@@ -197,6 +200,33 @@ static void undo_fault(struct chaos_run *run, struct active_fault *f)
 			   entry->name, f->target.id, f->detail.at);
 }
 
+static bool has_cluster_changed(struct chaos_run *run, int64_t epoch_sum)
+{
+	char reason[RUN_TEXT_BYTES];
+	struct text why;
+
+	text_init(&why, reason, sizeof(reason));
+	return !probe_is_recovered(&run->probe, &why) || run->probe.epoch_sum != epoch_sum;
+}
+
+/* A hook's exit code does not show that it reached its target.  False: nothing has changed. */
+static bool await_hook_effect(struct chaos_run *run, int64_t until_ms)
+{
+	int64_t epoch_sum = run->probe.epoch_sum;
+
+	while (!has_cluster_changed(run, epoch_sum)) {
+		if (cli_now_ms() >= until_ms || must_stop(run))
+			return false;
+		run_load_until(run, i64_min(until_ms, cli_now_ms() + EFFECT_PROBE_MS), true);
+	}
+	return true;
+}
+
+static struct fault_coverage *get_coverage(struct chaos_run *run, const struct schedule_step *step)
+{
+	return &run->coverage[step->fault - run->plan->faults];
+}
+
 static void run_fault(struct chaos_run *run, const struct schedule_step *step, int64_t end_ms)
 {
 	struct active_fault f = { .step = step };
@@ -207,12 +237,15 @@ static void run_fault(struct chaos_run *run, const struct schedule_step *step, i
 				       .fault = run->n_faults++,
 				       .name = str_of(name) };
 	enum fault_result result = has_target ? inject_fault(run, &f) : FAULT_SKIPPED;
-	int64_t undone_ms;
+	struct history_event end = { .kind = HISTORY_FAULT_END, .fault = event.fault };
+	int64_t until_ms = i64_min(end_ms, cli_now_ms() + step->fault_ms), undone_ms;
 
 	event.outcome = result == FAULT_DONE      ? HISTORY_OK
 			: result == FAULT_SKIPPED ? HISTORY_FAILED
 						  : HISTORY_UNKNOWN;
 	run->n_injected += result != FAULT_SKIPPED;
+	get_coverage(run, step)->is_injected |= result != FAULT_SKIPPED;
+	get_coverage(run, step)->n_skipped += result == FAULT_SKIPPED;
 	event.text = str_of(result == FAULT_DONE ? describe_target(run, &f) : f.detail.at);
 	run_record(run, event);
 	if (result == FAULT_SKIPPED) {
@@ -227,9 +260,11 @@ static void run_fault(struct chaos_run *run, const struct schedule_step *step, i
 		return;
 	}
 	run_print(run, "%s %s", name, event.text.at);
-	run_load_until(run, i64_min(end_ms, cli_now_ms() + step->fault_ms), true);
+	if (step->fault->hook && !await_hook_effect(run, until_ms))
+		end.flags = HISTORY_UNNOTICED;
+	run_load_until(run, until_ms, true);
 	undo_fault(run, &f);
-	run_record(run, (struct history_event){ .kind = HISTORY_FAULT_END, .fault = event.fault });
+	run_record(run, end);
 	undone_ms = cli_now_ms();
 	if (!must_stop(run))
 		require_recovery(run, name);
@@ -238,9 +273,23 @@ static void run_fault(struct chaos_run *run, const struct schedule_step *step, i
 			  text_of_duration(run->cli, cli_now_ms() - undone_ms));
 }
 
+static bool is_fault_due(const struct fault_coverage *coverage)
+{
+	return !coverage->is_injected && coverage->n_skipped < SKIPS_MAX;
+}
+
+static bool is_any_fault_due(const struct chaos_run *run)
+{
+	for (int i = 0; i < run->plan->n_faults; i++)
+		if (is_fault_due(&run->coverage[i]))
+			return true;
+	return false;
+}
+
 static void run_schedule(struct chaos_run *run)
 {
 	int64_t end_ms = cli_now_ms() + run->plan->duration_ms;
+	int64_t latest_ms = end_ms + run->plan->overtime_ms;
 	struct schedule_step step;
 
 	if (run->plan->n_faults == 0) {
@@ -249,13 +298,16 @@ static void run_schedule(struct chaos_run *run)
 		return;
 	}
 	require_recovery(run, "the start");
-	while (run->n_faults <= HISTORY_ID_MAX &&
-	       schedule_get_step(run->plan, run->seed, run->n_faults, &step)) {
+	for (int32_t i = 0;
+	     i <= HISTORY_ID_MAX && schedule_get_step(run->plan, run->seed, i, &step); i++) {
+		int64_t until_ms = is_fault_due(get_coverage(run, &step)) ? latest_ms : end_ms;
+
 		run->phase = "no fault";
-		run_load_until(run, i64_min(end_ms, cli_now_ms() + step.quiet_ms), false);
-		if (cli_now_ms() >= end_ms || must_stop(run))
+		run_load_until(run, i64_min(until_ms, cli_now_ms() + step.quiet_ms), false);
+		if (cli_now_ms() >= (is_any_fault_due(run) ? latest_ms : end_ms) || must_stop(run))
 			return;
-		run_fault(run, &step, end_ms);
+		if (cli_now_ms() < until_ms)
+			run_fault(run, &step, until_ms);
 	}
 }
 
@@ -274,6 +326,7 @@ static void record_settings(struct chaos_run *run)
 	const struct chaos_plan *plan = run->plan;
 	struct arena *mem = &run->cli->mem;
 
+	provenance_record(run);
 	run_record_info(run, "plan", run->plan_name);
 	run_record_info(run, "seed", arena_printf(mem, "%" PRIu64, run->seed).at);
 	run_record_info(run, "cluster",
@@ -417,12 +470,34 @@ static int start_workload(struct chaos_run *run, uint32_t kinds)
 
 /* ---- the end --------------------------------------------------------------------------------- */
 
+/* "kill@leader, stop (skipped)"; empty if every fault of the plan was injected. */
+static const char *list_missing_faults(struct chaos_run *run)
+{
+	struct text list;
+
+	text_init(&list, arena_must(&run->cli->mem, RUN_TEXT_BYTES), RUN_TEXT_BYTES);
+	for (int i = 0; i < run->plan->n_faults; i++) {
+		const struct plan_fault *fault = &run->plan->faults[i];
+
+		if (run->coverage[i].is_injected)
+			continue;
+		text_printf(&list, "%s%s", list.n ? ", " : "", fault->name);
+		if (fault->target != TARGET_UNSET)
+			text_printf(&list, "@%s", chaos_get_target_name(fault->target));
+		if (run->coverage[i].n_skipped)
+			text_printf(&list, " (skipped)");
+	}
+	return list.at;
+}
+
 /* A run that has not done what its plan asks must not pass.  Ctrl-C is the usual end of one that
  * only watches. */
 static void record_shortfall(struct chaos_run *run)
 {
-	const char *cause = run_get_interruption();
+	const char *cause = run_get_interruption(), *missing = list_missing_faults(run);
 
+	if (*missing)
+		run_record_info(run, "not-injected", missing);
 	if (cause)
 		run_record_info(run, "interrupted", cause);
 	if (cause && (run->plan->n_faults || strcmp(cause, "SIGINT") != 0))
@@ -431,12 +506,31 @@ static void record_shortfall(struct chaos_run *run)
 		run_record_info(run, "incomplete",
 				run->n_faults ? "all faults were skipped"
 					      : "the run ended before its first fault; run longer");
+	else if (*missing && !run->has_problem)
+		run_record_info(run, "incomplete",
+				arena_printf(&run->cli->mem, "the run never injected %s", missing).at);
+}
+
+/* Each move disturbs the replicas, so this workload's recovery is checked only once. */
+static void require_last_move(struct chaos_run *run)
+{
+	int64_t deadline_ms = cli_now_ms() + run->plan->recovery_timeout_ms;
+	int32_t n_before = run->n_moves;
+
+	while (run->n_moves == n_before && !must_stop(run)) {
+		run_load_until(run, cli_now_ms() + PROBE_PAUSE_MS, false);
+		if (run->n_moves == n_before && cli_now_ms() >= deadline_ms)
+			run_record_problem(run, "reassignments fail after the last fault: %s",
+					   run->move_error);
+	}
 }
 
 static void finish_workload(struct chaos_run *run)
 {
 	bool had_problem = run->has_problem;
 
+	if (run->plan->reassigns && run->n_moves)
+		require_last_move(run);
 	record_shortfall(run);
 	if (!workload_is_running(run->workload))
 		run_record_problem(run, "the workload ended before the run");
@@ -448,6 +542,9 @@ static void finish_workload(struct chaos_run *run)
 	inspection_restart_crashed_nodes(run);
 	if (!had_problem)
 		require_recovery(run, "the last fault");
+	if (run->stall && !run->has_problem)
+		run_record_info(run, "incomplete",
+				arena_printf(&run->cli->mem, "at the end, %s", run->stall).at);
 	run_print(run, "reading all records back");
 	if (workload_finish(run->workload, FINAL_READ_MS + run->progress.n_acknowledged / 10))
 		run_record_problem(run, "the workload did not complete its final read");

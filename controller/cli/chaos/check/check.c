@@ -229,6 +229,7 @@ static const char *add_topic(struct checker *c, const struct history_event *e)
 	t->name = copy_text(c, e->name);
 	t->n_partitions = e->partition;
 	t->is_compacted = e->flags & HISTORY_COMPACTED;
+	c->has_compaction |= t->is_compacted;
 	return NULL;
 }
 
@@ -387,6 +388,7 @@ static const char *add_read(struct checker *c, const struct history_event *e, in
 
 		*input = (struct check_input){ t->inputs, t, r, p, e->offset, line };
 		t->inputs = input;
+		c->has_txn_input = true;
 	}
 	return NULL;
 }
@@ -401,6 +403,7 @@ static void add_group_offset(struct checker *c, const struct history_event *e, i
 		e->offset, e->began_us, e->at_us, e->outcome, line, t, get_client(c, e->client)
 	};
 	check_list_add(e->kind == HISTORY_COMMIT ? &l->commits : &l->fetches, e->began_us, o);
+	c->has_offset_fetch |= e->kind == HISTORY_OFFSET_FETCH;
 	if (t && e->outcome == HISTORY_OK)
 		t->group = l->group;
 }
@@ -454,6 +457,7 @@ static const char *add_fault(struct checker *c, const struct history_event *e)
 	}
 	if (e->kind == HISTORY_FAULT_END) {
 		f->shown.end_us = e->at_us;
+		f->shown.is_unnoticed = e->flags & HISTORY_UNNOTICED;
 		return NULL;
 	}
 	if (f->is_declared)
@@ -571,6 +575,23 @@ static const char *find_incompleteness(struct checker *c, bool is_cut)
 	return find_unread_partition(c);
 }
 
+/* Whether the history has the kind of events in which the anomaly would show. */
+static bool can_show_anomaly(const struct checker *c, enum anomaly_type type)
+{
+	switch (type) {
+	case ANOMALY_UNCOMMITTED_READ:
+	case ANOMALY_TORN_TXN: return c->txn_list.n > 0;
+	case ANOMALY_CYCLE:
+	case ANOMALY_PROCESSED_TWICE: return c->has_txn_input;
+	case ANOMALY_REGRESSED_OFFSET:
+	case ANOMALY_WRONG_OFFSET: return c->has_offset_fetch && c->has_end;
+	case ANOMALY_RESURRECTED: return c->has_compaction;
+	case ANOMALY_REPLICAS_DIFFER: return c->result.n_compared > 0;
+	case ANOMALY_PROBLEM: return true;
+	default: return type < N_LOG_ANOMALY_TYPES ? c->result.n_read > 0 : c->result.has_queue;
+	}
+}
+
 static void draw_conclusion(struct checker *c)
 {
 	struct check_result *r = &c->result;
@@ -615,5 +636,8 @@ const struct check_result *checker_finish(struct checker *c, bool is_cut)
 		r->infos[r->n_infos++] = *(struct run_info *)e->item;
 	r->incomplete = find_incompleteness(c, is_cut);
 	draw_conclusion(c);
+	for (enum anomaly_type type = 0; type < N_ANOMALY_TYPES; type++)
+		if (r->counts[type] || can_show_anomaly(c, type))
+			r->checked[r->n_checked++] = anomaly_types[type].name;
 	return r;
 }

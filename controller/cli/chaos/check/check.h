@@ -48,12 +48,13 @@ struct checked_fault {
 	/* Until the next fault: the longest time in which sends waited and their partition
 	 * acknowledged none, or in which a transaction waited for its end. */
 	int64_t outage_us;
+	bool is_unnoticed; /* it changed nothing in the cluster, and no outage lasted a second */
 };
 
 struct fault_summary {
 	struct str type;
 	struct str reason; /* the first one, if the faults were skipped; else null */
-	int64_t count, outage_us;
+	int64_t count, n_unnoticed, outage_us;
 };
 
 /* An outage of a second or more before any injected fault. */
@@ -88,6 +89,9 @@ struct check_result {
 	int64_t n_committed, n_aborted; /* transactions */
 	int64_t n_compared, n_not_compared; /* partitions, for their replicas */
 	struct str why_not_compared;        /* the first reason */
+	int64_t n_unnoticed;                /* faults */
+	const char *checked[N_ANOMALY_TYPES]; /* the anomalies that this history could show */
+	size_t n_checked;
 	bool has_queue;
 	struct queue_counts queue;
 	int64_t counts[N_ANOMALY_TYPES];

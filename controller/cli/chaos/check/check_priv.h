@@ -141,6 +141,7 @@ struct checker {
 	struct strmap groups, infos, leaderships;
 	struct check_list topic_list, partition_list, txn_list, fault_list, info_list;
 	bool has_end, allows_loss;
+	bool has_compaction, has_txn_input, has_offset_fetch;
 	int64_t n_lasting; /* acknowledged records in topics that were not deleted */
 	struct anomaly found[N_ANOMALY_TYPES][2]; /* [1]: a client's settings allow them */
 	int64_t ready_us; /* the end of the clients' start-up */

@@ -146,8 +146,10 @@ static size_t summarize_faults(struct checker *c, bool are_skipped, struct fault
 			strmap_put(&by_type, s->type, s);
 		}
 		s->count++;
-		if (!are_skipped)
-			s->outage_us = i64_max(s->outage_us, c->result.faults[n_seen++].outage_us);
+		if (are_skipped)
+			continue;
+		s->n_unnoticed += c->result.faults[n_seen].is_unnoticed;
+		s->outage_us = i64_max(s->outage_us, c->result.faults[n_seen++].outage_us);
 	}
 	strmap_fini(&by_type);
 	return n;
@@ -244,6 +246,10 @@ void check_measure_times(struct checker *c)
 			r->faults[r->n_faults++] = f->shown;
 	}
 	measure_outages(c);
+	for (size_t i = 0; i < r->n_faults; i++) {
+		r->faults[i].is_unnoticed &= r->faults[i].outage_us < OTHER_OUTAGE_MIN_US;
+		r->n_unnoticed += r->faults[i].is_unnoticed;
+	}
 	r->n_injected = summarize_faults(c, false, &r->injected);
 	r->n_skipped = summarize_faults(c, true, &r->skipped);
 	find_span(c);

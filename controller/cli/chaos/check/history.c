@@ -83,7 +83,7 @@ static const struct {
 	[HISTORY_COMMIT] = { "commit", PLACE | HAS(OUTCOME) | HAS(NAME), HAS(TXN) | HAS(BEGAN) },
 	[HISTORY_READ_END] = { "read-end", PLACE | HAS(OUTCOME), 0 },
 	[HISTORY_FAULT] = { "fault", HAS(FAULT) | HAS(OUTCOME) | HAS(NAME), HAS(TEXT) },
-	[HISTORY_FAULT_END] = { "fault-end", HAS(FAULT), 0 },
+	[HISTORY_FAULT_END] = { "fault-end", HAS(FAULT), HAS(FLAGS) },
 	[HISTORY_REPLICAS] = { "replicas", HAS(TOPIC) | HAS(PARTITION) | HAS(OUTCOME), HAS(TEXT) },
 	[HISTORY_PROBLEM] = { "problem", HAS(TEXT), 0 },
 	[HISTORY_END] = { "end", 0, 0 },
@@ -101,7 +101,7 @@ static const struct {
 };
 static const char *const outcomes[] = { "ok", "failed", "unknown" };
 static const char *const flag_names[] = { "compacted", "idempotent", "read-committed", "final",
-					  "corrupt",   "tombstone",  "may-repeat" };
+					  "corrupt",   "tombstone",  "may-repeat",     "unnoticed" };
 static const char hex_digits[] = "0123456789ABCDEF";
 
 int64_t history_now_us(void)

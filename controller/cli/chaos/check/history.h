@@ -51,7 +51,7 @@ enum history_kind {
 	/* fault, name: its type, text: its target, outcome; at_us is before the injection.  FAILED:
 	 * it was skipped, and text says why.  UNKNOWN: the injection failed. */
 	HISTORY_FAULT,
-	HISTORY_FAULT_END, /* fault: it was undone */
+	HISTORY_FAULT_END, /* fault, flags: it was undone */
 	HISTORY_REPLICAS,  /* topic, partition, text, outcome: equal, different, or not compared */
 	HISTORY_PROBLEM,   /* text: for example, a node crashed; the run fails */
 	HISTORY_END,       /* the run is complete; without this event no history passes */
@@ -94,6 +94,7 @@ enum history_flag {
 	HISTORY_TOMBSTONE = 32,     /* a record that deletes its key; it too has a unique value */
 	/* A consumer whose library may deliver records again when their leader changes. */
 	HISTORY_MAY_REPEAT = 64,
+	HISTORY_UNNOTICED = 128, /* a hook during which the cluster showed no change */
 };
 
 #define HISTORY_ID_MAX 999999 /* of a client, topic, partition, session or fault */

@@ -299,6 +299,8 @@ static void put_faults(FILE *out, const struct check_result *r)
 			put_duration(out, (double)(f->end_us - f->at_us));
 		fputs("<td>", out);
 		put_duration(out, (double)f->outage_us);
+		if (f->is_unnoticed)
+			fputs("; no visible effect", out);
 	}
 	fputs("</table></section>\n", out);
 }
@@ -325,6 +327,13 @@ void report_write_queue_counts(FILE *out, const struct queue_counts *q)
 		q->n_dead_letters);
 }
 
+void report_write_checked(FILE *out, const struct check_result *r)
+{
+	for (size_t i = 0; i < r->n_checked; i++)
+		fprintf(out, "%s%s", i ? ", " : "", r->checked[i]);
+	fputc('\n', out);
+}
+
 static void put_run(FILE *out, const struct check_result *r)
 {
 	fputs("<section><h2>Run</h2><table>\n", out);
@@ -334,6 +343,8 @@ static void put_run(FILE *out, const struct check_result *r)
 		fputs("<td>", out);
 		put_text(out, r->infos[i].text);
 	}
+	fputs("<tr><th>checked for<td>", out);
+	report_write_checked(out, r);
 	if (r->has_queue) {
 		fputs("<tr><th>queue<td>", out);
 		report_write_queue_counts(out, &r->queue);

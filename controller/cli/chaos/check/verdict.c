@@ -22,6 +22,11 @@ static const struct {
 	[CHECK_INCONCLUSIVE] = { "inconclusive", "INCONCLUSIVE", OUT_YELLOW, CLI_PARTLY },
 };
 
+static const char *describe_unnoticed(struct cli *cli, int64_t n)
+{
+	return n ? arena_printf(&cli->mem, "; %" PRId64 " had no visible effect", n).at : "";
+}
+
 /* The verdict in a sentence; not escaped. */
 static const char *summarize(struct cli *cli, const struct check_result *r)
 {
@@ -34,9 +39,10 @@ static const char *summarize(struct cli *cli, const struct check_result *r)
 	if (r->status == CHECK_PASSED)
 		return arena_printf(&cli->mem,
 				    "no anomaly%s in %" PRId64
-				    " acknowledged records and %zu fault%s",
+				    " acknowledged records and %zu fault%s%s",
 				    r->n_anomalies ? " beyond the allowed ones" : "",
-				    r->n_acknowledged, r->n_faults, r->n_faults == 1 ? "" : "s")
+				    r->n_acknowledged, r->n_faults, r->n_faults == 1 ? "" : "s",
+				    describe_unnoticed(cli, r->n_unnoticed))
 			.at;
 	for (size_t i = 0; i < r->n_anomalies; i++) {
 		const struct anomaly *a = &r->anomalies[i];
@@ -95,9 +101,10 @@ static void print_faults(struct cli *cli, const struct check_result *r)
 	if (r->n_injected + r->n_skipped)
 		printf("\n%-24s %5s  %s\n", "FAULT", "COUNT", "LONGEST OUTAGE");
 	for (size_t i = 0; i < r->n_injected; i++)
-		printf("%-24s %5" PRId64 "  %s\n", text_of_user_str(cli, r->injected[i].type),
+		printf("%-24s %5" PRId64 "  %s%s\n", text_of_user_str(cli, r->injected[i].type),
 		       r->injected[i].count,
-		       text_of_duration(cli, r->injected[i].outage_us / 1000));
+		       text_of_duration(cli, r->injected[i].outage_us / 1000),
+		       describe_unnoticed(cli, r->injected[i].n_unnoticed));
 	for (size_t i = 0; i < r->n_skipped; i++)
 		printf("%-24s %5" PRId64 "  skipped: %s\n",
 		       text_of_user_str(cli, r->skipped[i].type), r->skipped[i].count,
@@ -119,6 +126,8 @@ static void print_verdict(struct cli *cli, const struct check_result *r, const c
 			  const char *report_path)
 {
 	print_counts(cli, r);
+	printf("%-18s ", "checked for");
+	report_write_checked(stdout, r);
 	print_faults(cli, r);
 	for (size_t i = 0; i < r->n_anomalies; i++)
 		print_anomaly(cli, &r->anomalies[i]);
@@ -165,6 +174,7 @@ static void put_faults(struct json *j, const struct check_result *r)
 		else
 			json_i64(j, "duration_ms", (f->end_us - f->at_us) / 1000);
 		json_f64(j, "outage_ms", (double)f->outage_us / 1000);
+		json_bool(j, "unnoticed", f->is_unnoticed);
 		json_close(j);
 	}
 	json_close(j);
@@ -245,6 +255,10 @@ static void print_json(struct cli *cli, const struct check_result *r, const char
 	json_close(&j);
 	put_queue(&j, r);
 	put_anomalies(&j, r);
+	json_array(&j, "checked");
+	for (size_t i = 0; i < r->n_checked; i++)
+		json_str(&j, NULL, str_of(r->checked[i]));
+	json_close(&j);
 	put_faults(&j, r);
 	put_summaries(&j, "fault_types", r->injected, r->n_injected);
 	put_summaries(&j, "skipped_faults", r->skipped, r->n_skipped);
@@ -334,10 +348,27 @@ int verdict_run_check(struct cli *cli)
 	return verdict_check_file(cli, path, cli_flag(cli, "report"));
 }
 
+static void note_success(struct chaos_progress *p, const struct history_event *e)
+{
+	int64_t *times = p->success_us[i32_min(e->topic, PROGRESS_TOPICS - 1)];
+	enum progress_activity activity;
+
+	switch (e->kind) {
+	case HISTORY_SEND: activity = PROGRESS_WRITE; break;
+	case HISTORY_READ: activity = PROGRESS_READ; break;
+	case HISTORY_COMMIT: activity = PROGRESS_COMMIT; break;
+	case HISTORY_ACCEPT: activity = PROGRESS_ACCEPT; break;
+	default: return;
+	}
+	times[activity] = i64_max(times[activity], e->began_us ? e->began_us : e->at_us);
+}
+
 static bool count_event(struct history_reader *reader, const struct history_event *e)
 {
 	struct chaos_progress *p = reader->user;
 
+	if (e->outcome == HISTORY_OK)
+		note_success(p, e);
 	p->n_read += e->kind == HISTORY_READ || e->kind == HISTORY_DELIVER;
 	if (e->kind == HISTORY_SEND && e->outcome == HISTORY_OK) {
 		p->n_acknowledged++;

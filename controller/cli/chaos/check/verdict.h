@@ -12,7 +12,8 @@
 	"queue:{delivered:int redelivered:int accepted:int released:int rejected:int "             \
 	"dead_letters:int}? "                                                                      \
 	"anomalies:[{type:str count:int allowed:bool examples:[str]}] "                            \
-	"faults:[{type:str target:str at_ms:int duration_ms:int? outage_ms:num}] "                 \
+	"checked:[str] "                                                                           \
+	"faults:[{type:str target:str at_ms:int duration_ms:int? outage_ms:num unnoticed:bool}] "  \
 	"fault_types:[{type:str count:int longest_outage_ms:num}] "                                \
 	"skipped_faults:[{type:str count:int reason:str}] "                                      \
 	"other_outages:[{at_ms:int outage_ms:num}] history:str report:str?}"
@@ -23,10 +24,20 @@ must_check int verdict_check_file(struct cli *, const char *history_path, const 
 /* `weir chaos check HISTORY [--report FILE]`; a run's directory stands for the history in it. */
 must_check int verdict_run_check(struct cli *);
 
-/* Counts of a history that is still being written, for the progress line. */
+enum progress_activity {
+	PROGRESS_WRITE,
+	PROGRESS_READ,
+	PROGRESS_COMMIT,
+	PROGRESS_ACCEPT,
+	N_PROGRESS_ACTIVITIES
+};
+#define PROGRESS_TOPICS 16 /* the last one also stands for all higher numbers */
+
+/* The state of a history that is still being written, for the progress line and for recovery. */
 struct chaos_progress {
 	int64_t position; /* in the file; start with all zero */
 	int64_t n_acknowledged, n_failed, n_read;
 	int64_t last_acknowledged_us;
+	int64_t success_us[PROGRESS_TOPICS][N_PROGRESS_ACTIVITIES]; /* when the latest one began */
 };
 void verdict_update_progress(const char *history_path, struct chaos_progress *);

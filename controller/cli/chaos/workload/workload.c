@@ -2,6 +2,7 @@
 #include "controller/cli/chaos/workload/workload.h"
 
 #include "common/base/text.h"
+#include "controller/cli/chaos/check/verdict.h"
 #include "controller/cli/chaos/workload/workload_admin.h"
 #include "controller/cli/chaos/workload/workload_queue.h"
 #include "controller/cli/client/bootstrap.h"
@@ -245,6 +246,43 @@ bool workload_is_compacted(const struct workload *w, int i)
 	const struct workload_topic *topic = &w->run.topics[WORKLOAD_TOPIC_COMPACTED];
 
 	return topic->name[0] && topic->number == i;
+}
+
+const char *workload_find_stalled(const struct workload *w, const struct chaos_progress *progress,
+				  int64_t since_us)
+{
+	/* Writes come first, as the rest cannot succeed without them. */
+	static const struct {
+		enum workload_topic_id topic;
+		enum progress_activity activity;
+		const char *stall;
+	} duties[] = {
+		{ WORKLOAD_TOPIC_RECORDS, PROGRESS_WRITE, "workload idempotent writes nothing" },
+		{ WORKLOAD_TOPIC_RECORDS, PROGRESS_READ, "workload idempotent reads nothing" },
+		{ WORKLOAD_TOPIC_TRANSACTIONS, PROGRESS_WRITE, "workload transactions writes nothing" },
+		{ WORKLOAD_TOPIC_TRANSACTIONS, PROGRESS_COMMIT, "workload transactions commits nothing" },
+		{ WORKLOAD_TOPIC_COPIES, PROGRESS_READ, "workload transactions reads nothing" },
+		{ WORKLOAD_TOPIC_GROUP, PROGRESS_WRITE, "workload groups writes nothing" },
+		{ WORKLOAD_TOPIC_GROUP, PROGRESS_READ, "workload groups reads nothing" },
+		{ WORKLOAD_TOPIC_GROUP, PROGRESS_COMMIT, "workload groups commits nothing" },
+		{ WORKLOAD_TOPIC_COMPACTED, PROGRESS_WRITE, "workload compaction writes nothing" },
+		{ WORKLOAD_TOPIC_COMPACTED, PROGRESS_READ, "workload compaction reads nothing" },
+		{ WORKLOAD_TOPIC_QUEUE, PROGRESS_WRITE, "workload queue writes nothing" },
+		{ WORKLOAD_TOPIC_QUEUE, PROGRESS_ACCEPT, "workload queue accepts nothing" },
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(duties); i++) {
+		const struct workload_topic *t = &w->run.topics[duties[i].topic];
+
+		if (t->name[0] && progress->success_us[t->number][duties[i].activity] <= since_us)
+			return duties[i].stall;
+	}
+	if (!(w->run.conf.kinds & WORKLOAD_DELETION))
+		return NULL;
+	for (int32_t i = w->run.topics[WORKLOAD_TOPIC_DELETED].number; i < PROGRESS_TOPICS; i++)
+		if (progress->success_us[i][PROGRESS_WRITE] > since_us)
+			return NULL;
+	return "workload deletion writes nothing";
 }
 
 int workload_finish(struct workload *w, int64_t timeout_ms)

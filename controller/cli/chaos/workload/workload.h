@@ -36,6 +36,10 @@ bool workload_is_running(struct workload *);
 /* The i-th topic that lasts for the whole run; NULL past the last. */
 const char *workload_get_topic(const struct workload *, int i);
 bool workload_is_compacted(const struct workload *, int i);
+/* Describes a workload that has had no success since that time; NULL: all have. */
+struct chaos_progress;
+const char *workload_find_stalled(const struct workload *, const struct chaos_progress *,
+				  int64_t since_us);
 /* Stops the producers, reads all partitions from their start, and waits for the child to end. */
 must_check int workload_finish(struct workload *, int64_t timeout_ms);
 /* Kills the child if it still runs, and deletes the topics and groups unless they are kept. */
