@@ -30,11 +30,14 @@ def run_plan(plan, seed):
     name = plan["name"]
     folder = f"{RUNS}/{name}-{seed}"
     os.makedirs(folder)
+    settings = {"rate": RATE}
+    if name not in LOSSY:    # --for would also remove the overtime
+        settings["duration"] = "10s" if name == "none" else os.environ.get("FOR", "120s")
     with open(f"{folder}/plan.properties", "w") as f:
-        f.write(re.sub(r"^rate=.*\n", "", plan["text"], flags=re.M) + f"rate={RATE}\n")
-    length = [] if name in LOSSY else ["--for", "10s" if name == "none" else os.environ.get("FOR", "120s")]
+        f.write(re.sub(rf"^({'|'.join(settings)})=.*\n", "", plan["text"], flags=re.M))
+        f.writelines(f"{key}={value}\n" for key, value in settings.items())
     with open(f"{folder}/progress", "w") as progress:
-        done = subprocess.run([WEIR, "chaos", "run", "--plan", f.name, "--seed", str(seed), *length,
+        done = subprocess.run([WEIR, "chaos", "run", "--plan", f.name, "--seed", str(seed),
                                "--dir", f"{folder}/run", "-o", "json"],
                               stdout=subprocess.PIPE, stderr=progress, text=True, check=False)
     if not done.stdout:

@@ -70,6 +70,15 @@ def the_verdict_names_the_lost_record_and_the_outage():
 
 
 @test
+def a_hook_is_without_effect_only_if_clients_had_no_outage():
+    flagged = SOUND.replace("fault-end at=2000000 fault=0", "fault-end at=2000000 fault=0 flags=unnoticed")
+    for text, is_reported in ((flagged, False), (flagged.replace("began=1400000", "began=2900000"), True)):
+        out = check(text)[0].stdout
+        expect_eq(out.endswith("1 fault; 1 had no visible effect\n"), is_reported, out)
+        expect(re.search("health +not checked", out) and "missed-outage" not in out, out)
+
+
+@test
 def a_file_that_cannot_be_checked_is_refused():
     for (done, files), code, words in ((check(SOUND + SOUND), 2, "line 17: the topic's number is in use"),
                                        (check("{}\n"), 2, "not a history"),

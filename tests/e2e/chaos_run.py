@@ -108,6 +108,7 @@ def a_short_run_passes_and_touches_no_other_cluster():
             shape.check(verdict, re.search(r"-o json: (.*)", weir("help", "chaos", "run").stdout).group(1))
             expect_eq(get_fault_types(verdict), ["kill", "kill-unreplicated", "pause", "stop"], "the faults")
             expect(verdict["acknowledged"] and verdict["transactions_committed"] and verdict["replicas_compared"], verdict)
+            expect(verdict["health"]["samples"] > verdict["health"]["unanswered"], verdict)
             expect(int(verdict["info"]["reassignments"]) > 0, verdict)
             expect("seed 7" in run.read("progress") and "\033" not in run.read("progress"), run.read("progress"))
             expect(os.path.getsize(verdict["report"]) > 0, "the report is empty")
@@ -293,6 +294,7 @@ def bad_requests_are_refused_before_anything_is_touched():
                                  (["--plan", f"{home}/missing"], 7, "weir chaos plans"),
                                  (["--plan", f.name], 2, "line 2: fualts"),
                                  (["--plan", "/dev/zero"], 2, "at most 65536 bytes"),
+                                 (["--health-program", f"{home}/missing"], 2, "cannot be run"),
                                  (["--for", "0"], 2, "longer than 0"),
                                  (["--dir", home], 6, "is not empty")):
             got = weir("chaos", "run", "--dir", f"{home}/run", *args)

@@ -31,7 +31,7 @@ def list_missing_events(events):
         "a committed transaction": any(event["outcome"] == "ok" for event in events["txn"]),
         "an aborted transaction": any(event["outcome"] == "failed" for event in events["txn"]),
         "offsets in a transaction": any("txn" in event for event in events["commit"]),
-        "a member's commit": any("txn" not in event for event in events["commit"]),
+        "a member's commit": any("txn" not in event and event["offset"] != "0" for event in events["commit"]),
         "a member that came back": clients["member-2"] + clients["member-3"] > 2,
         "a tombstone": any("tombstone" in event.get("flags", "") for event in events["read"]),
         "a recreated topic": any(n > 1 for n in topics.values()),

@@ -86,6 +86,12 @@ const struct builtin_plan builtin_plans[] = {
 	  "  partition@leader, isolate@leader, reset@leader\n"
 	  "fault.duration=500ms..3s\n"
 	  "quiet.duration=500ms..1500ms\n" },
+	{ "health", "description=faults that last long enough to test weir cluster health\n"
+		    "duration=2m\n"
+		    "overtime=10m\n"
+		    "faults=kill-with-controllers@leader, pause@leader, partition@leader, \\\n"
+		    "  isolate@leader\n"
+		    "fault.duration=20s\n" },
 	{ "none", "description=no faults: watches while you cause your own\n"
 		  "duration=10m\n" },
 	{ "acks-1", "description=shows the loss that acks=1 allows\n"

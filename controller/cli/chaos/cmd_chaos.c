@@ -223,6 +223,14 @@ static bool apply_flags(struct chaos_run *run, struct chaos_plan *plan)
 	run->seed = (uint64_t)seed;
 	run->keeps_data = cli_switch(cli, "keep");
 	run->avoids_namespaces = cli_switch(cli, "no-namespaces");
+	run->health_program = cli_flag(cli, "health-program");
+	if (run->health_program && access(run->health_program, X_OK) != 0) {
+		const char *cause = strerror(errno);
+
+		cli_fail(cli, CLI_USAGE, "--health-program %s cannot be run: %s",
+			 text_of_user(cli, run->health_program), cause);
+		return false;
+	}
 	if (plan->duration_ms > 0)
 		return true;
 	cli_fail(cli, CLI_USAGE, "--for must be longer than 0, for example --for 60s");
@@ -276,6 +284,8 @@ const struct cmd chaos_commands[] = {
 		       "keep the nodes' data, or the topics on an existing cluster" },
 		     { "no-namespaces", 0, NULL,
 		       "use no namespaces or loop devices, even where they are permitted" },
+		     { "health-program", 0, "FILE",
+		       "the weir whose cluster health is tested (default: this one)" },
 		     FLAG_YES } },
 	{ "chaos check", "HISTORY", 1, 1, "check the saved history of a chaos run again",
 	  "Exit code 1 if it has an anomaly; 4 if it is inconclusive, because it is incomplete.",

@@ -23,12 +23,13 @@ static const char *describe_machine(struct cli *cli)
 /* Without --dir, which must be new, and without --yes, so that a pasted command asks first. */
 static const char *format_command(const struct chaos_run *run)
 {
-	static const char *const flags[] = { "for", "bootstrap", "profile", "command-config" };
+	static const char *const flags[] = { "for", "bootstrap", "profile", "command-config",
+					     "health-program" };
 	struct cli *cli = run->cli;
-	struct str line = arena_printf(&cli->mem, "%s chaos run --plan %s --seed %" PRId64 "%s",
-				       cli->program, local_quoted(cli, run->plan_name),
-				       (int64_t)run->seed,
-				       run->avoids_namespaces ? " --no-namespaces" : "");
+	struct str line =
+		arena_printf(&cli->mem, "%s chaos run --plan %s --seed %" PRId64 "%s", cli->program,
+			     local_quoted(cli, run->plan_name), (int64_t)run->seed,
+			     run->avoids_namespaces ? " --no-namespaces" : "");
 
 	for (size_t i = 0; i < ARRAY_LEN(flags); i++)
 		if (cli_flag(cli, flags[i]))

@@ -13,6 +13,7 @@ struct chaos_run {
 	uint64_t seed;
 	const char *dir;     /* absolute; receives all files of the run */
 	const char *address; /* of an existing cluster; NULL: the run starts its own */
+	const char *health_program; /* the weir whose health is sampled; NULL: this one */
 	bool keeps_data, avoids_namespaces;
 
 	const char *history_path;
@@ -20,6 +21,9 @@ struct chaos_run {
 	struct testbed *bed; /* NULL with an existing cluster */
 	struct workload *workload;
 	struct probe probe;
+	pid_t sampler; /* health_sampler.h; 0: not started */
+	int sampler_fd;
+	int64_t undone_us; /* the end of the last fault */
 	int32_t n_faults, n_injected; /* with and without those that were skipped */
 	struct fault_coverage {
 		int32_t n_skipped;

@@ -7,7 +7,9 @@
 #include "common/base/prng.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
+#include "controller/cli/chaos/check/check.h"
 #include "controller/cli/chaos/faults/hook.h"
+#include "controller/cli/chaos/health_sampler.h"
 #include "controller/cli/chaos/inspection.h"
 #include "controller/cli/chaos/provenance.h"
 #include "controller/cli/chaos/schedule.h"
@@ -28,6 +30,10 @@
 #define SKIP_PAUSE_MS 200
 #define SKIPS_MAX 10 /* after which a fault gets no overtime */
 #define EFFECT_PROBE_MS 500
+#define FIRST_HEALTH_MS 10000
+#define CALM_US (CHECK_ALARM_US + CHECK_SAMPLE_GAP_US)
+#define CALM_PROBE_MS 1000
+#define CALM_STALL_US 10000000 /* longer than a rebalance */
 #define TARGET_WAIT_MS 30000
 #define FINAL_READ_MS 120000 /* and 1 ms for every ten records */
 #define PROBE_PAUSE_MS 200
@@ -86,6 +92,55 @@ static void require_recovery(struct chaos_run *run, const char *after)
 		run_record_problem(run, "the cluster did not recover within %s after %s: %s",
 				   text_of_duration(run->cli, run->plan->recovery_timeout_ms),
 				   after, reason);
+}
+
+/* An alarm can be ascribed to a fault only if health had none before. */
+static void await_first_health(struct chaos_run *run)
+{
+	int64_t deadline_ms = cli_now_ms() + FIRST_HEALTH_MS;
+
+	run->phase = "waiting for health";
+	while (!run->progress.health_us[HISTORY_OK] && cli_now_ms() < deadline_ms &&
+	       !must_stop(run))
+		run_tick(run, deadline_ms - cli_now_ms());
+}
+
+/* Health covers all topics, so an alarm is right while any of them still catches up. */
+static bool is_cluster_calm(struct chaos_run *run)
+{
+	struct probe probe = run->probe;
+	char reason[RUN_TEXT_BYTES];
+	struct text why;
+
+	text_init(&why, reason, sizeof(reason));
+	probe.checks_all_topics = true;
+	return !workload_find_stalled(run->workload, &run->progress,
+				      history_now_us() - CALM_STALL_US) &&
+	       probe_is_recovered(&probe, &why);
+}
+
+/* Holds the next fault back until the alarm ends, or until the checker can call it false. */
+static void await_alarm_end(struct chaos_run *run)
+{
+	int64_t deadline_ms = cli_now_ms() + run->plan->recovery_timeout_ms + CALM_US / 1000;
+	struct history_event calm = { .kind = HISTORY_CALM };
+
+	run->phase = "waiting for health";
+	calm.began_us = calm.at_us = history_now_us();
+	while (run->progress.health_us[HISTORY_OK] <= run->undone_us) {
+		if (calm.at_us - calm.began_us >= CALM_US || cli_now_ms() >= deadline_ms ||
+		    must_stop(run) || run_find_down_node(run)) {
+			calm.outcome = HISTORY_UNKNOWN;
+			break;
+		}
+		run_tick(run, CALM_PROBE_MS);
+		if (history_now_us() - calm.at_us < CALM_PROBE_MS * 1000)
+			continue;
+		if (!is_cluster_calm(run) || history_now_us() - calm.at_us > CHECK_SAMPLE_GAP_US)
+			calm.began_us = history_now_us();
+		calm.at_us = history_now_us();
+	}
+	run_record(run, calm);
 }
 
 /* ---- one fault ------------------------------------------------------------------------------- */
@@ -231,6 +286,7 @@ static void run_fault(struct chaos_run *run, const struct schedule_step *step, i
 {
 	struct active_fault f = { .step = step };
 	const char *name = run->phase = step->fault->name;
+	bool was_healthy = run->progress.health_us[HISTORY_OK] > run->undone_us;
 	bool has_target = await_target(run, &f);
 	struct history_event event = { .kind = HISTORY_FAULT,
 				       .at_us = history_now_us(),
@@ -238,7 +294,7 @@ static void run_fault(struct chaos_run *run, const struct schedule_step *step, i
 				       .name = str_of(name) };
 	enum fault_result result = has_target ? inject_fault(run, &f) : FAULT_SKIPPED;
 	struct history_event end = { .kind = HISTORY_FAULT_END, .fault = event.fault };
-	int64_t until_ms = i64_min(end_ms, cli_now_ms() + step->fault_ms), undone_ms;
+	int64_t until_ms = i64_min(end_ms, cli_now_ms() + step->fault_ms);
 
 	event.outcome = result == FAULT_DONE      ? HISTORY_OK
 			: result == FAULT_SKIPPED ? HISTORY_FAILED
@@ -265,12 +321,15 @@ static void run_fault(struct chaos_run *run, const struct schedule_step *step, i
 	run_load_until(run, until_ms, true);
 	undo_fault(run, &f);
 	run_record(run, end);
-	undone_ms = cli_now_ms();
+	run->undone_us = history_now_us();
 	if (!must_stop(run))
 		require_recovery(run, name);
-	if (!must_stop(run))
-		run_print(run, "  undone; recovered in %s",
-			  text_of_duration(run->cli, cli_now_ms() - undone_ms));
+	if (must_stop(run))
+		return;
+	run_print(run, "  undone; recovered in %s",
+		  text_of_duration(run->cli, (history_now_us() - run->undone_us) / 1000));
+	if (was_healthy)
+		await_alarm_end(run);
 }
 
 static bool is_fault_due(const struct fault_coverage *coverage)
@@ -507,8 +566,9 @@ static void record_shortfall(struct chaos_run *run)
 				run->n_faults ? "all faults were skipped"
 					      : "the run ended before its first fault; run longer");
 	else if (*missing && !run->has_problem)
-		run_record_info(run, "incomplete",
-				arena_printf(&run->cli->mem, "the run never injected %s", missing).at);
+		run_record_info(
+			run, "incomplete",
+			arena_printf(&run->cli->mem, "the run never injected %s", missing).at);
 }
 
 /* Each move disturbs the replicas, so this workload's recovery is checked only once. */
@@ -523,6 +583,23 @@ static void require_last_move(struct chaos_run *run)
 			run_record_problem(run, "reassignments fail after the last fault: %s",
 					   run->move_error);
 	}
+}
+
+/* On an existing cluster health may be unavailable: it may be Kafka, or the user may lack ACLs. */
+static void finish_sampling(struct chaos_run *run)
+{
+	const int64_t *sampled_us = run->progress.health_us;
+	int64_t deadline_ms = cli_now_ms() + run->plan->recovery_timeout_ms;
+
+	while ((run->bed || run->health_program) && !sampled_us[HISTORY_OK] &&
+	       !sampled_us[HISTORY_FAILED] && !run->has_problem) {
+		if (cli_now_ms() >= deadline_ms || must_stop(run)) {
+			run_record_info(run, "incomplete", "health never gave a verdict");
+			break;
+		}
+		run_tick(run, PROBE_PAUSE_MS);
+	}
+	health_sampler_stop(run);
 }
 
 static void finish_workload(struct chaos_run *run)
@@ -545,6 +622,7 @@ static void finish_workload(struct chaos_run *run)
 	if (run->stall && !run->has_problem)
 		run_record_info(run, "incomplete",
 				arena_printf(&run->cli->mem, "at the end, %s", run->stall).at);
+	finish_sampling(run);
 	run_print(run, "reading all records back");
 	if (workload_finish(run->workload, FINAL_READ_MS + run->progress.n_acknowledged / 10))
 		run_record_problem(run, "the workload did not complete its final read");
@@ -574,6 +652,9 @@ static int record_run(struct chaos_run *run)
 				"the queue workload was skipped, and the plan has no other");
 		run_record(run, (struct history_event){ .kind = HISTORY_END });
 	} else if (!(code = start_workload(run, kinds))) {
+		health_sampler_start(run);
+		if (run->plan->n_faults)
+			await_first_health(run);
 		run_schedule(run);
 		finish_workload(run);
 	}

@@ -70,7 +70,7 @@ TEST(events_of_two_writers_round_trip)
 			e->offset = (int64_t)prng_u64(&rng);
 			e->value = (int64_t)prng_u64(&rng);
 			e->key = e->txn = e->began_us = (int64_t)prng_below(&rng, 3);
-			e->flags = (uint32_t)prng_below(&rng, 128);
+			e->flags = (uint32_t)prng_below(&rng, 512);
 		} else {
 			e->kind = HISTORY_FAULT;
 			e->name = (struct str){ bytes, prng_below(&rng, sizeof bytes + 1) };

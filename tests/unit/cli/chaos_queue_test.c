@@ -524,5 +524,5 @@ TEST(each_damage_gives_exactly_its_anomaly)
 			covered |= cases[i].types;
 		}
 	}
-	EXPECT_EQ(covered, (1u << N_ANOMALY_TYPES) - 1);
+	EXPECT_EQ(covered, (1u << N_DATA_ANOMALY_TYPES) - 1); /* the rest: chaos_health_test.c */
 }

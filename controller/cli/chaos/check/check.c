@@ -43,6 +43,10 @@ static const struct {
 					  "a record that was given up has no dead letter", true },
 	[ANOMALY_REPLICAS_DIFFER] = { "replicas-differ", "the logs of a partition are not equal",
 				      false },
+	[ANOMALY_MISSED_OUTAGE] = { "missed-outage", "clients failed for 10 s while health said ok",
+				    false },
+	[ANOMALY_LASTING_ALARM] = { "lasting-alarm", "an alarm outlasted the recovery by 30 s",
+				    false },
 	[ANOMALY_PROBLEM] = { "problem", "the run noticed a failure", false },
 };
 
@@ -64,6 +68,7 @@ struct checker *checker_new(void)
 	strmap_init(&c->groups, MAP_SEED);
 	strmap_init(&c->infos, MAP_SEED);
 	strmap_init(&c->leaderships, MAP_SEED);
+	strmap_init(&c->roles, MAP_SEED);
 	return c;
 }
 
@@ -82,6 +87,8 @@ static void free_partition(struct check_partition *p)
 	mem_free(p->places.v);
 	mem_free(p->jumps.v);
 	mem_free(p->steps.v);
+	mem_free(p->read_times.v);
+	mem_free(p->witness_commits.v);
 }
 
 void checker_free(struct checker *c)
@@ -89,7 +96,8 @@ void checker_free(struct checker *c)
 	struct map *maps[] = { &c->topics,  &c->partitions, &c->clients,
 			       &c->records, &c->txns,       &c->faults };
 	struct check_list *lists[] = { &c->topic_list, &c->partition_list, &c->txn_list,
-				       &c->fault_list, &c->info_list };
+				       &c->fault_list, &c->info_list,      &c->heartbeats,
+				       &c->calms };
 
 	CHECK_LIST_FOR (e, &c->partition_list)
 		free_partition(e->item);
@@ -97,6 +105,9 @@ void checker_free(struct checker *c)
 		map_fini(maps[i]);
 	for (size_t i = 0; i < ARRAY_LEN(lists); i++)
 		mem_free(lists[i]->v);
+	for (int i = 0; i < N_SUBJECTS; i++)
+		mem_free(c->claims[i].v);
+	strmap_fini(&c->roles);
 	strmap_fini(&c->groups);
 	strmap_fini(&c->infos);
 	strmap_fini(&c->leaderships);
@@ -154,7 +165,7 @@ static struct check_partition *get_partition(struct checker *c, const struct his
 	if (!p->topic) {
 		p->topic = get_topic(c, e->topic);
 		p->number = e->partition;
-		p->final_offset = -1;
+		p->final_offset = p->witnessed_offset = -1;
 		map_init(&p->cursors, MAP_SEED);
 		map_init(&p->ledgers, MAP_SEED);
 	}
@@ -167,6 +178,18 @@ static struct check_client *get_client(struct checker *c, int32_t id)
 
 	client->id = id;
 	return client;
+}
+
+static const struct check_role *get_role(struct checker *c, struct str name)
+{
+	struct check_role *role = strmap_find(&c->roles, name = copy_text(c, name));
+
+	if (!role) {
+		role = arena_must(&c->mem, sizeof *role);
+		*role = (struct check_role){ name.at, (int64_t)c->roles.n };
+		strmap_put(&c->roles, name, role);
+	}
+	return role;
 }
 
 static struct check_txn *get_txn(struct checker *c, int64_t id)
@@ -249,6 +272,7 @@ static const char *add_client(struct checker *c, const struct history_event *e)
 		return "the client's number is in use; a file holds the history of one run";
 	client->is_declared = true;
 	client->flags = e->flags;
+	client->role = get_role(c, e->name);
 	return NULL;
 }
 
@@ -294,8 +318,12 @@ static const char *add_txn(struct checker *c, const struct history_event *e, int
 
 static void add_assignment(struct checker *c, const struct history_event *e)
 {
-	struct cursor *cursor = get_cursor(c, get_partition(c, e), e->client);
+	const struct check_client *client = get_client(c, e->client);
+	struct check_partition *p = get_partition(c, e);
+	struct cursor *cursor = get_cursor(c, p, e->client);
 
+	if (client->flags & HISTORY_WITNESS)
+		p->reader = client->role;
 	*cursor = e->offset < 0 ? (struct cursor){ 0 }
 				: (struct cursor){ true, e->offset, e->offset - 1 };
 }
@@ -382,6 +410,11 @@ static const char *add_read(struct checker *c, const struct history_event *e, in
 		p->final_offset = i64_max(p->final_offset, e->offset);
 	struct check_record *r = add_content(c, p, e, client->flags, line);
 
+	if (r && client->flags & HISTORY_WITNESS) {
+		r->witnessed_us = r->witnessed_us ? i64_min(r->witnessed_us, e->at_us) : e->at_us;
+		p->witnessed_offset = i64_max(p->witnessed_offset, e->offset);
+		check_list_add(&p->read_times, e->at_us, NULL);
+	}
 	if (r && e->txn && client->flags & HISTORY_READ_COMMITTED) {
 		struct check_txn *t = get_txn(c, e->txn);
 		struct check_input *input = arena_must(&c->mem, sizeof *input);
@@ -403,6 +436,8 @@ static void add_group_offset(struct checker *c, const struct history_event *e, i
 		e->offset, e->began_us, e->at_us, e->outcome, line, t, get_client(c, e->client)
 	};
 	check_list_add(e->kind == HISTORY_COMMIT ? &l->commits : &l->fetches, e->began_us, o);
+	if (e->kind == HISTORY_COMMIT && o->client->flags & HISTORY_WITNESS)
+		check_list_add(&get_partition(c, e)->witness_commits, e->at_us, o);
 	c->has_offset_fetch |= e->kind == HISTORY_OFFSET_FETCH;
 	if (t && e->outcome == HISTORY_OK)
 		t->group = l->group;
@@ -519,6 +554,9 @@ bool checker_add_event(struct history_reader *reader, const struct history_event
 		check_report(c, ANOMALY_PROBLEM, false, NULL, "%s (line %d)",
 			     copy_text(c, e->text).at, line);
 		break;
+	case HISTORY_HEALTH:
+	case HISTORY_ALIVE:
+	case HISTORY_CALM: check_health_add_sample(c, e, line); break;
 	case HISTORY_END: c->has_end = true; break;
 	}
 	if (refusal)
@@ -578,7 +616,13 @@ static const char *find_incompleteness(struct checker *c, bool is_cut)
 /* Whether the history has the kind of events in which the anomaly would show. */
 static bool can_show_anomaly(const struct checker *c, enum anomaly_type type)
 {
+	const struct health_counts *health = &c->result.health;
+
 	switch (type) {
+	case ANOMALY_MISSED_OUTAGE:
+		return health->is_compared[SUBJECT_WRITES] || health->is_compared[SUBJECT_READS] ||
+		       health->is_compared[SUBJECT_COMMITS];
+	case ANOMALY_LASTING_ALARM: return health->n_alarms_judged > 0;
 	case ANOMALY_UNCOMMITTED_READ:
 	case ANOMALY_TORN_TXN: return c->txn_list.n > 0;
 	case ANOMALY_CYCLE:
@@ -628,6 +672,7 @@ const struct check_result *checker_finish(struct checker *c, bool is_cut)
 	check_list_sort(&c->partition_list);
 	check_logs(c);
 	check_transactions(c);
+	check_health(c); /* before the ends of unknown commits are moved */
 	check_group_offsets(c);
 	check_queues(c, !find_unread_partition(c));
 	check_measure_times(c);

@@ -2,7 +2,10 @@
  *
  * The checker does no I/O.  Its time and memory are linear in the number of events. */
 #pragma once
-#include "controller/cli/chaos/check/history.h"
+#include "controller/cli/chaos/check/health_sample.h"
+
+#define CHECK_ALARM_US 30000000     /* after the recovery; an alarm this long is an anomaly */
+#define CHECK_SAMPLE_GAP_US 5000000 /* nothing is known about the time between rarer samples */
 
 enum anomaly_type {
 	ANOMALY_LOST,
@@ -24,12 +27,15 @@ enum anomaly_type {
 	ANOMALY_RESURRECTED,
 	ANOMALY_REPLICAS_DIFFER,
 	ANOMALY_PROBLEM,
-	N_LOG_ANOMALY_TYPES, /* the rest are those of queues */
+	N_LOG_ANOMALY_TYPES, /* those of queues follow */
 	ANOMALY_UNFINISHED = N_LOG_ANOMALY_TYPES,
 	ANOMALY_HELD_TWICE,
 	ANOMALY_DELIVERED_AFTER_ACCEPT,
 	ANOMALY_OVER_DELIVERED,
 	ANOMALY_MISSING_DEAD_LETTER,
+	N_DATA_ANOMALY_TYPES, /* those of health follow */
+	ANOMALY_MISSED_OUTAGE = N_DATA_ANOMALY_TYPES,
+	ANOMALY_LASTING_ALARM,
 	N_ANOMALY_TYPES
 };
 
@@ -79,6 +85,13 @@ struct queue_counts {
 	int64_t n_dead_letters;
 };
 
+struct health_counts {
+	int64_t n_samples, n_alarms, n_unanswered;
+	const char *why_unanswered;        /* the first reason, not escaped; or NULL */
+	int64_t n_alarms_judged;           /* faults after which the alarm ended, or lasted */
+	bool is_compared[SUBJECT_CLUSTER]; /* health said ok, and two clients could contradict it */
+};
+
 enum check_status { CHECK_PASSED, CHECK_ALLOWED, CHECK_FAILED, CHECK_INCONCLUSIVE };
 
 struct check_result {
@@ -94,6 +107,7 @@ struct check_result {
 	size_t n_checked;
 	bool has_queue;
 	struct queue_counts queue;
+	struct health_counts health;
 	int64_t counts[N_ANOMALY_TYPES];
 	struct anomaly anomalies[2 * N_ANOMALY_TYPES]; /* a type may be there as allowed and not */
 	int64_t start_us, end_us;                      /* of the sends and the faults */

@@ -1,7 +1,7 @@
 /* check_priv.h - the checker's model of a history.
  *
  * check.c builds it from the events.  Lines of different clients come in any order, so nearly all
- * rules are applied at the end: by check_logs.c, check_txns.c, check_queue.c and check_times.c. */
+ * rules are applied at the end: by the other check_*.c files. */
 #pragma once
 #include <inttypes.h>
 
@@ -42,9 +42,21 @@ struct check_partition {
 	struct check_list steps;   /* struct check_step: what its share group did */
 	int64_t final_start, final_lag;
 	int32_t queue_end_line; /* 0: it has no such event */
+	/* What witnesses did. */
+	const struct check_role *reader;
+	int64_t witnessed_offset;          /* the highest that was read; -1: none */
+	struct check_list read_times;      /* only keys */
+	struct check_list witness_commits; /* struct check_offset */
+};
+
+/* The clients of one name, which replace each other. */
+struct check_role {
+	const char *name;
+	int64_t id;
 };
 
 struct check_client {
+	const struct check_role *role; /* NULL: it is not declared */
 	int32_t id;
 	uint32_t flags;
 	bool is_declared;
@@ -71,6 +83,7 @@ struct check_record {
 	int64_t read_offset; /* of its first read */
 	int64_t began_us, ended_us;
 	int64_t visible_us; /* of its earliest read_committed read */
+	int64_t witnessed_us; /* of its earliest read by a witness; 0: none */
 	struct check_partition *partition;
 	struct check_client *producer; /* NULL: no send is known */
 	struct check_txn *txn;
@@ -138,7 +151,8 @@ struct check_fault {
 struct checker {
 	struct arena mem;
 	struct map topics, partitions, clients, records, txns, faults;
-	struct strmap groups, infos, leaderships;
+	struct strmap groups, infos, leaderships, roles;
+	struct check_list claims[N_SUBJECTS], heartbeats, calms; /* struct check_sample */
 	struct check_list topic_list, partition_list, txn_list, fault_list, info_list;
 	bool has_end, allows_loss;
 	bool has_compaction, has_txn_input, has_offset_fetch;
@@ -170,4 +184,6 @@ void check_queue_add_step(struct checker *, struct check_partition *, struct che
 			  const struct history_event *, int32_t line);
 /* After check_logs.  Without `is_all_read`, a record's end may just be missing from the history. */
 void check_queues(struct checker *, bool is_all_read);
+void check_health_add_sample(struct checker *, const struct history_event *, int32_t line);
+void check_health(struct checker *);
 void check_measure_times(struct checker *);

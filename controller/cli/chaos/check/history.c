@@ -98,10 +98,14 @@ static const struct {
 	[HISTORY_DEAD_LETTER] = { "dead-letter", PLACE | HAS(VALUE), HAS(FLAGS) },
 	[HISTORY_QUEUE_END] = { "queue-end", HAS(TOPIC) | HAS(PARTITION) | HAS(OFFSET) | HAS(COUNT),
 				0 },
+	[HISTORY_HEALTH] = { "health", HAS(BEGAN) | HAS(OUTCOME) | HAS(NAME), HAS(TEXT) },
+	[HISTORY_ALIVE] = { "alive", 0, 0 },
+	[HISTORY_CALM] = { "calm", HAS(BEGAN) | HAS(OUTCOME), 0 },
 };
 static const char *const outcomes[] = { "ok", "failed", "unknown" };
-static const char *const flag_names[] = { "compacted", "idempotent", "read-committed", "final",
-					  "corrupt",   "tombstone",  "may-repeat",     "unnoticed" };
+static const char *const flag_names[] = { "compacted",  "idempotent", "read-committed",
+					  "final",      "corrupt",    "tombstone",
+					  "may-repeat", "unnoticed",  "witness" };
 static const char hex_digits[] = "0123456789ABCDEF";
 
 int64_t history_now_us(void)

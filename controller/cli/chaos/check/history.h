@@ -80,6 +80,15 @@ enum history_kind {
 	 * after a last consumer has accepted all that it could get, and before the dead letters are
 	 * read.  Each partition of a queue needs one. */
 	HISTORY_QUEUE_END,
+	/* name, began_us, outcome: whether one run of `weir cluster health` said that "writes",
+	 * "reads" or "commits" work.  For the name "cluster", FAILED is any alarm and UNKNOWN means
+	 * that the command gave no verdict; text has the details. */
+	HISTORY_HEALTH,
+	HISTORY_ALIVE, /* about once a second, while the clients' process runs */
+	/* began_us: since then no fault was active, every probe found the cluster whole, and all
+	 * workloads made progress.  Health had no alarm before the last fault.  outcome OK: it has
+	 * none now. */
+	HISTORY_CALM,
 };
 
 /* FAILED only if the operation certainly had no effect. */
@@ -95,6 +104,9 @@ enum history_flag {
 	/* A consumer whose library may deliver records again when their leader changes. */
 	HISTORY_MAY_REPEAT = 64,
 	HISTORY_UNNOTICED = 128, /* a hook during which the cluster showed no change */
+	/* A consumer that no rebalance or transaction holds up: it reads all the time, or commits
+	 * offset 0 again and again.  Its name stays when it is restarted. */
+	HISTORY_WITNESS = 256,
 };
 
 #define HISTORY_ID_MAX 999999 /* of a client, topic, partition, session or fault */

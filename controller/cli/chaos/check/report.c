@@ -334,6 +334,26 @@ void report_write_checked(FILE *out, const struct check_result *r)
 	fputc('\n', out);
 }
 
+void report_write_health(FILE *out, const struct check_result *r)
+{
+	const struct health_counts *h = &r->health;
+	int n = 0;
+
+	if (h->n_samples == h->n_unanswered) {
+		fputs("not checked\n", out);
+		return;
+	}
+	fprintf(out,
+		"%" PRId64 " samples, %" PRId64 " alarms, %" PRId64
+		" without a verdict; compared with ",
+		h->n_samples, h->n_alarms, h->n_unanswered);
+	for (int i = 0; i < SUBJECT_CLUSTER; i++)
+		if (h->is_compared[i])
+			fprintf(out, "%s%s", n++ ? ", " : "", health_subject_names[i]);
+	fprintf(out, "%s; alarms judged after %" PRId64 " of %zu faults\n", n ? "" : "no clients",
+		h->n_alarms_judged, r->n_faults);
+}
+
 static void put_run(FILE *out, const struct check_result *r)
 {
 	fputs("<section><h2>Run</h2><table>\n", out);
@@ -343,6 +363,8 @@ static void put_run(FILE *out, const struct check_result *r)
 		fputs("<td>", out);
 		put_text(out, r->infos[i].text);
 	}
+	fputs("<tr><th>health<td>", out);
+	report_write_health(out, r);
 	fputs("<tr><th>checked for<td>", out);
 	report_write_checked(out, r);
 	if (r->has_queue) {

@@ -102,8 +102,7 @@ static void print_faults(struct cli *cli, const struct check_result *r)
 		printf("\n%-24s %5s  %s\n", "FAULT", "COUNT", "LONGEST OUTAGE");
 	for (size_t i = 0; i < r->n_injected; i++)
 		printf("%-24s %5" PRId64 "  %s%s\n", text_of_user_str(cli, r->injected[i].type),
-		       r->injected[i].count,
-		       text_of_duration(cli, r->injected[i].outage_us / 1000),
+		       r->injected[i].count, text_of_duration(cli, r->injected[i].outage_us / 1000),
 		       describe_unnoticed(cli, r->injected[i].n_unnoticed));
 	for (size_t i = 0; i < r->n_skipped; i++)
 		printf("%-24s %5" PRId64 "  skipped: %s\n",
@@ -126,6 +125,10 @@ static void print_verdict(struct cli *cli, const struct check_result *r, const c
 			  const char *report_path)
 {
 	print_counts(cli, r);
+	printf("%-18s ", "health");
+	report_write_health(stdout, r);
+	if (r->health.why_unanswered && r->health.n_unanswered == r->health.n_samples)
+		printf("%-18s %s\n", "", text_of_user(cli, r->health.why_unanswered));
 	printf("%-18s ", "checked for");
 	report_write_checked(stdout, r);
 	print_faults(cli, r);
@@ -224,6 +227,21 @@ static void put_queue(struct json *j, const struct check_result *r)
 	json_close(j);
 }
 
+static void put_health(struct json *j, const struct health_counts *h)
+{
+	json_object(j, "health");
+	json_i64(j, "samples", h->n_samples);
+	json_i64(j, "alarms", h->n_alarms);
+	json_i64(j, "unanswered", h->n_unanswered);
+	json_i64(j, "alarms_judged", h->n_alarms_judged);
+	json_array(j, "compared");
+	for (int i = 0; i < SUBJECT_CLUSTER; i++)
+		if (h->is_compared[i])
+			json_str(j, NULL, str_of(health_subject_names[i]));
+	json_close(j);
+	json_close(j);
+}
+
 static void print_json(struct cli *cli, const struct check_result *r, const char *history_path,
 		       const char *report_path)
 {
@@ -254,6 +272,7 @@ static void print_json(struct cli *cli, const struct check_result *r, const char
 		json_str(&j, r->infos[i].name.at, r->infos[i].text);
 	json_close(&j);
 	put_queue(&j, r);
+	put_health(&j, &r->health);
 	put_anomalies(&j, r);
 	json_array(&j, "checked");
 	for (size_t i = 0; i < r->n_checked; i++)
@@ -353,6 +372,8 @@ static void note_success(struct chaos_progress *p, const struct history_event *e
 	int64_t *times = p->success_us[i32_min(e->topic, PROGRESS_TOPICS - 1)];
 	enum progress_activity activity;
 
+	if (e->kind == HISTORY_COMMIT && e->offset == 0) /* of a witness, not of a member */
+		return;
 	switch (e->kind) {
 	case HISTORY_SEND: activity = PROGRESS_WRITE; break;
 	case HISTORY_READ: activity = PROGRESS_READ; break;
@@ -369,6 +390,9 @@ static bool count_event(struct history_reader *reader, const struct history_even
 
 	if (e->outcome == HISTORY_OK)
 		note_success(p, e);
+	if (e->kind == HISTORY_HEALTH &&
+	    str_eq(e->name, str_of(health_subject_names[SUBJECT_CLUSTER])))
+		p->health_us[e->outcome] = e->began_us;
 	p->n_read += e->kind == HISTORY_READ || e->kind == HISTORY_DELIVER;
 	if (e->kind == HISTORY_SEND && e->outcome == HISTORY_OK) {
 		p->n_acknowledged++;

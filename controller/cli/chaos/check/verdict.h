@@ -1,6 +1,7 @@
 /* verdict.h - checks a history file, and presents the result. */
 #pragma once
 #include "controller/cli/base/cli.h"
+#include "controller/cli/chaos/check/history.h"
 
 /* The shape of -o json, for the rows of the commands that print a verdict. */
 #define VERDICT_JSON                                                                               \
@@ -12,6 +13,7 @@
 	"queue:{delivered:int redelivered:int accepted:int released:int rejected:int "             \
 	"dead_letters:int}? "                                                                      \
 	"anomalies:[{type:str count:int allowed:bool examples:[str]}] "                            \
+	"health:{samples:int alarms:int unanswered:int alarms_judged:int compared:[str]} "         \
 	"checked:[str] "                                                                           \
 	"faults:[{type:str target:str at_ms:int duration_ms:int? outage_ms:num unnoticed:bool}] "  \
 	"fault_types:[{type:str count:int longest_outage_ms:num}] "                                \
@@ -39,5 +41,6 @@ struct chaos_progress {
 	int64_t n_acknowledged, n_failed, n_read;
 	int64_t last_acknowledged_us;
 	int64_t success_us[PROGRESS_TOPICS][N_PROGRESS_ACTIVITIES]; /* when the latest one began */
+	int64_t health_us[HISTORY_UNKNOWN + 1]; /* the same for samples of health, by outcome */
 };
 void verdict_update_progress(const char *history_path, struct chaos_progress *);

@@ -69,6 +69,15 @@ static enum fault_result stop_node(struct fault *f)
 	return end_node(f, f->node, SIGTERM) ? FAULT_DONE : abandon_fault(f);
 }
 
+/* No election follows, so the metadata keeps naming a dead leader. */
+static enum fault_result kill_with_controllers(struct fault *f)
+{
+	for (struct local_node *n = f->local->nodes; n < f->local->nodes + f->local->n_nodes; n++)
+		if (!n->is_broker && !end_node(f, n, SIGKILL))
+			return abandon_fault(f);
+	return kill_node(f);
+}
+
 /* The runner finds a node that has crashed, whether or not it was to be paused. */
 static enum fault_result pause_node(struct fault *f)
 {
@@ -233,5 +242,8 @@ const struct fault_type process_faults[] = {
 	{ "kill-last-in-sync",
 	  "kill a partition's followers, then its leader; start the followers first",
 	  .is_for_brokers_only = true, .inject = kill_last_in_sync, .undo = start_replaced_leader },
+	{ "kill-with-controllers", "kill all controllers, then the broker",
+	  .is_for_brokers_only = true, .inject = kill_with_controllers,
+	  .undo = start_stopped_nodes },
 	{ 0 },
 };

@@ -200,6 +200,7 @@ static int prepare_run(struct cli *cli, struct workload_run *run)
 	snprintf(run->member_group, sizeof(run->member_group), "%s-members", run->unique_prefix);
 	snprintf(run->copier_group, sizeof(run->copier_group), "%s-copier", run->unique_prefix);
 	snprintf(run->queue_group, sizeof(run->queue_group), "%s-workers", run->unique_prefix);
+	snprintf(run->witness_group, sizeof(run->witness_group), "%s-witness", run->unique_prefix);
 	if ((code = bootstrap_check_cluster(cli, run->conf.bootstrap)))
 		return code;
 	run->cli = cli;
@@ -259,8 +260,10 @@ const char *workload_find_stalled(const struct workload *w, const struct chaos_p
 	} duties[] = {
 		{ WORKLOAD_TOPIC_RECORDS, PROGRESS_WRITE, "workload idempotent writes nothing" },
 		{ WORKLOAD_TOPIC_RECORDS, PROGRESS_READ, "workload idempotent reads nothing" },
-		{ WORKLOAD_TOPIC_TRANSACTIONS, PROGRESS_WRITE, "workload transactions writes nothing" },
-		{ WORKLOAD_TOPIC_TRANSACTIONS, PROGRESS_COMMIT, "workload transactions commits nothing" },
+		{ WORKLOAD_TOPIC_TRANSACTIONS, PROGRESS_WRITE,
+		  "workload transactions writes nothing" },
+		{ WORKLOAD_TOPIC_TRANSACTIONS, PROGRESS_COMMIT,
+		  "workload transactions commits nothing" },
 		{ WORKLOAD_TOPIC_COPIES, PROGRESS_READ, "workload transactions reads nothing" },
 		{ WORKLOAD_TOPIC_GROUP, PROGRESS_WRITE, "workload groups writes nothing" },
 		{ WORKLOAD_TOPIC_GROUP, PROGRESS_READ, "workload groups reads nothing" },
@@ -362,8 +365,10 @@ static void delete_resources(struct workload *w)
 		delete_topic(&admin, workload_get_topic(w, i), &is_unreachable);
 	if (w->pid && (run->conf.kinds & WORKLOAD_DELETION))
 		delete_passing_topics(&admin, run->unique_prefix, &is_unreachable);
-	if (w->pid && !is_unreachable && (run->conf.kinds & WORKLOAD_GROUPS))
+	if (w->pid && !is_unreachable && (run->conf.kinds & WORKLOAD_GROUPS)) {
 		delete_group(&admin, run->member_group, CLEANUP_MS);
+		delete_group(&admin, run->witness_group, CLEANUP_MS);
+	}
 	if (w->pid && !is_unreachable && (run->conf.kinds & WORKLOAD_TRANSACTIONS))
 		delete_group(&admin, run->copier_group, CLEANUP_MS);
 	if (run->topics[WORKLOAD_TOPIC_DEAD_LETTERS].name[0])

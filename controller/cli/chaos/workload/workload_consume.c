@@ -172,7 +172,8 @@ void workload_play_consumer(struct workload_task *task)
 	while (!workload_is_stopping(task)) {
 		struct workload_client client;
 
-		open_consumer(&client, task, task->topic, NULL, 0);
+		open_consumer(&client, task, task->topic, NULL,
+			      task->topic->has_transactions ? 0 : HISTORY_WITNESS);
 		assign_from_start(&client, NULL);
 		while (!client.has_failed && !workload_is_stopping(task))
 			workload_read_record(&client, POLL_MS, 0);
@@ -255,6 +256,32 @@ void workload_record_commit(struct workload_client *client,
 		event.outcome = offsets->elems[i].err ? HISTORY_UNKNOWN : outcome;
 		workload_record_event(client->task->run, event);
 	}
+}
+
+/* Members do not commit during a rebalance or without their coordinator, so their silence is
+ * ambiguous.  This client joins no group, and always tries. */
+void workload_play_committer(struct workload_task *task)
+{
+	struct workload_client client;
+
+	open_consumer(&client, task, task->topic, task->run->witness_group, HISTORY_WITNESS);
+	while (!workload_is_stopping(task)) {
+		rd_kafka_topic_partition_list_t *offsets = rd_kafka_topic_partition_list_new(1);
+		struct history_event event = { .client = client.id, .began_us = history_now_us() };
+		rd_kafka_resp_err_t e;
+
+		rd_kafka_topic_partition_list_add(offsets, task->topic->name, 0)->offset = 0;
+		if ((e = rd_kafka_commit(client.kafka, offsets, 0)))
+			workload_note_error(task, e, NULL);
+		else
+			task->is_ready = true;
+		event.outcome = e ? HISTORY_UNKNOWN : HISTORY_OK;
+		workload_record_commit(&client, offsets, event);
+		rd_kafka_topic_partition_list_destroy(offsets);
+		workload_read_record(&client, 0, 0); /* serves the client's queue of errors */
+		workload_pause(task, COMMIT_MS);
+	}
+	workload_close_client(&client);
 }
 
 /* ---- members of a group ---------------------------------------------------------------------- */

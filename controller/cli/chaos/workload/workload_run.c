@@ -9,6 +9,7 @@
 
 #define READY_MS 60000
 #define FLUSH_MS 200
+#define ALIVE_MS 1000
 #define POLL_MS 20
 #define DRAIN_MS 15000 /* at most, for the operations in flight when the run stops */
 #define CLOSE_MS 5000  /* for a task to end after its deadline */
@@ -51,6 +52,8 @@ static const struct role {
 	{ "vanishing-worker", WORKLOAD_QUEUE, WORKLOAD_TOPIC_QUEUE, 0,
 	  workload_play_vanishing_worker },
 	{ "deleter", WORKLOAD_DELETION, WORKLOAD_TOPIC_DELETED, 1, workload_play_deleter },
+	{ "committer-1", WORKLOAD_GROUPS, WORKLOAD_TOPIC_GROUP, 0, workload_play_committer },
+	{ "committer-2", WORKLOAD_GROUPS, WORKLOAD_TOPIC_GROUP, 0, workload_play_committer },
 };
 
 struct child {
@@ -303,10 +306,16 @@ static void await_ready_tasks(struct child *child)
 static int64_t await_finish_request(struct child *child)
 {
 	struct pollfd channel = { .fd = child->channel, .events = POLLIN };
-	int64_t timeout_ms;
+	int64_t timeout_ms, alive_at_ms = 0;
 
-	while (poll(&channel, 1, FLUSH_MS) <= 0)
+	while (poll(&channel, 1, FLUSH_MS) <= 0) {
+		if (cli_now_ms() >= alive_at_ms) {
+			workload_record_event(child->run,
+					      (struct history_event){ .kind = HISTORY_ALIVE });
+			alive_at_ms = cli_now_ms() + ALIVE_MS;
+		}
 		flush_history(child);
+	}
 	if (recv(child->channel, &timeout_ms, sizeof(timeout_ms), 0) != sizeof(timeout_ms))
 		_exit(CLI_FAILED);
 	return timeout_ms;

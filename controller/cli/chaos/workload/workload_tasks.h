@@ -49,7 +49,7 @@ struct workload_run {
 	uint64_t nonce;
 	/* These names contain the nonce, so that they cannot be another client's. */
 	char member_group[WORKLOAD_NAME_MAX], copier_group[WORKLOAD_NAME_MAX];
-	char queue_group[WORKLOAD_NAME_MAX];
+	char queue_group[WORKLOAD_NAME_MAX], witness_group[WORKLOAD_NAME_MAX];
 	char unique_prefix[WORKLOAD_NAME_MAX - 32];
 	struct workload_topic topics[WORKLOAD_TOPICS];
 	_Atomic int64_t n_values, n_txns, n_clients;
@@ -151,6 +151,7 @@ void workload_record_commit(struct workload_client *, const rd_kafka_topic_parti
 /* Reads the task's topic from its start to its end. */
 void workload_read_topic(struct workload_task *, int64_t deadline_ms, bool is_final);
 void workload_play_consumer(struct workload_task *);
+void workload_play_committer(struct workload_task *);
 void workload_play_lasting_member(struct workload_task *);
 void workload_play_passing_member(struct workload_task *);
 void workload_play_final_reader(struct workload_task *);
