@@ -618,22 +618,24 @@ static bool can_show_anomaly(const struct checker *c, enum anomaly_type type)
 {
 	const struct health_counts *health = &c->result.health;
 
-	switch (type) {
-	case ANOMALY_MISSED_OUTAGE:
+	if (type == ANOMALY_MISSED_OUTAGE)
 		return health->is_compared[SUBJECT_WRITES] || health->is_compared[SUBJECT_READS] ||
 		       health->is_compared[SUBJECT_COMMITS];
-	case ANOMALY_LASTING_ALARM: return health->n_alarms_judged > 0;
-	case ANOMALY_UNCOMMITTED_READ:
-	case ANOMALY_TORN_TXN: return c->txn_list.n > 0;
-	case ANOMALY_CYCLE:
-	case ANOMALY_PROCESSED_TWICE: return c->has_txn_input;
-	case ANOMALY_REGRESSED_OFFSET:
-	case ANOMALY_WRONG_OFFSET: return c->has_offset_fetch && c->has_end;
-	case ANOMALY_RESURRECTED: return c->has_compaction;
-	case ANOMALY_REPLICAS_DIFFER: return c->result.n_compared > 0;
-	case ANOMALY_PROBLEM: return true;
-	default: return type < N_LOG_ANOMALY_TYPES ? c->result.n_read > 0 : c->result.has_queue;
-	}
+	if (type == ANOMALY_LASTING_ALARM)
+		return health->n_alarms_judged > 0;
+	if (type == ANOMALY_UNCOMMITTED_READ || type == ANOMALY_TORN_TXN)
+		return c->txn_list.n > 0;
+	if (type == ANOMALY_CYCLE || type == ANOMALY_PROCESSED_TWICE)
+		return c->has_txn_input;
+	if (type == ANOMALY_REGRESSED_OFFSET || type == ANOMALY_WRONG_OFFSET)
+		return c->has_offset_fetch && c->has_end;
+	if (type == ANOMALY_RESURRECTED)
+		return c->has_compaction;
+	if (type == ANOMALY_REPLICAS_DIFFER)
+		return c->result.n_compared > 0;
+	if (type >= N_LOG_ANOMALY_TYPES)
+		return c->result.has_queue;
+	return type == ANOMALY_PROBLEM || c->result.n_read > 0;
 }
 
 static void draw_conclusion(struct checker *c)

@@ -369,19 +369,19 @@ int verdict_run_check(struct cli *cli)
 
 static void note_success(struct chaos_progress *p, const struct history_event *e)
 {
+	static const enum history_kind kinds[N_PROGRESS_ACTIVITIES] = {
+		[PROGRESS_WRITE] = HISTORY_SEND,
+		[PROGRESS_READ] = HISTORY_READ,
+		[PROGRESS_COMMIT] = HISTORY_COMMIT,
+		[PROGRESS_ACCEPT] = HISTORY_ACCEPT,
+	};
 	int64_t *times = p->success_us[i32_min(e->topic, PROGRESS_TOPICS - 1)];
-	enum progress_activity activity;
 
 	if (e->kind == HISTORY_COMMIT && e->offset == 0) /* of a witness, not of a member */
 		return;
-	switch (e->kind) {
-	case HISTORY_SEND: activity = PROGRESS_WRITE; break;
-	case HISTORY_READ: activity = PROGRESS_READ; break;
-	case HISTORY_COMMIT: activity = PROGRESS_COMMIT; break;
-	case HISTORY_ACCEPT: activity = PROGRESS_ACCEPT; break;
-	default: return;
-	}
-	times[activity] = i64_max(times[activity], e->began_us ? e->began_us : e->at_us);
+	for (int i = 0; i < N_PROGRESS_ACTIVITIES; i++)
+		if (e->kind == kinds[i])
+			times[i] = i64_max(times[i], e->began_us ? e->began_us : e->at_us);
 }
 
 static bool count_event(struct history_reader *reader, const struct history_event *e)
