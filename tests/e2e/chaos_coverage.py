@@ -60,7 +60,7 @@ def groups_that_do_not_recover_fail_the_run():
 @test
 def health_that_lies_fails_the_run():
     """This health is content while the only broker is frozen, and raises an alarm for ever afterwards."""
-    program = Path(c.path("health"))
+    program = Path(c.dir, "health")
     program.write_text('#!/bin/sh\n[ -e undone ] && ok=false || ok=true\necho "{\\"healthy\\":$ok}"\n')
     program.chmod(0o755)
     pid = c.nodes[1]["pid"]
