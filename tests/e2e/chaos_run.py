@@ -198,6 +198,7 @@ def hooks_inject_faults_into_a_secure_cluster():
                       "the hook's variables")
             expect(told["TOPIC"].startswith(verdict["info"]["prefix"]), told)
             expect(get_fault_types(verdict) == ["kill"] and verdict["replicas_compared"] > 0, verdict)
+            expect(verdict["health"]["samples"] > verdict["health"]["unanswered"], verdict)
             expect(c.client()["sasl.password"] not in run.read("run/history") + run.read("progress"), "the password is shown")
         await_topics(c, {"orders"})
         with Run(PLAIN, "-b", c.bootstrap, "--yes", "--command-config", os.devnull) as run:

@@ -74,7 +74,7 @@ static void add_samples(const struct scene *s, enum health_subject subject)
 {
 	for (int t = N_SECONDS; t > s->sample_seconds; t--) {
 		if (!is_within(t, FAULT_AT + 5, s->alive_gap))
-			ADD(t, ALIVE);
+			ADD(t, ALIVE, .outcome = HISTORY_OK);
 		if (is_within(t, FAULT_AT + 5, s->sample_gap))
 			continue;
 		for (enum health_subject i = 0; i < N_SUBJECTS; i++) {
@@ -101,7 +101,7 @@ static void check_scene(const struct scene *s, enum health_subject subject, enum
 		ADD(FAULT_AT + s->calm, CALM, .began_us = FAULT_AT * SECOND,
 		    .outcome = HISTORY_UNKNOWN);
 	if (!s->is_cut_short)
-		ADD(2 * N_SECONDS, END);
+		ADD(2 * N_SECONDS, END, .outcome = HISTORY_OK);
 	const struct check_result *r = checker_finish(reader.user, false);
 
 	if (r->counts[type] != s->n_expected || r->n_anomalies != (s->n_expected ? 1u : 0u))
