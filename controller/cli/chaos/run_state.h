@@ -13,6 +13,7 @@ struct chaos_run {
 	uint64_t seed;
 	const char *dir;     /* absolute; receives all files of the run */
 	const char *address; /* of an existing cluster; NULL: the run starts its own */
+	const char *health_program; /* the weir whose health is sampled; NULL: this one */
 	bool keeps_data, avoids_namespaces;
 
 	const char *history_path;
@@ -20,7 +21,15 @@ struct chaos_run {
 	struct testbed *bed; /* NULL with an existing cluster */
 	struct workload *workload;
 	struct probe probe;
+	pid_t sampler; /* health_sampler.h; 0: not started */
+	int sampler_fd;
+	int64_t undone_us; /* the end of the last fault */
 	int32_t n_faults, n_injected; /* with and without those that were skipped */
+	struct fault_coverage {
+		int32_t n_skipped;
+		bool is_injected;
+	} coverage[PLAN_LIST_MAX]; /* for each of the plan's faults */
+	const char *stall;         /* of a workload, in the last wait for recovery; or NULL */
 	int32_t n_moves_tried, n_moves;
 	char move_error[RUN_TEXT_BYTES];
 	int64_t next_move_ms;
@@ -56,8 +65,8 @@ void run_print(struct chaos_run *, const char *fmt, ...) printf_like(2, 3);
 /* Sleeps for at most a tenth of a second, and updates the progress display. */
 void run_tick(struct chaos_run *, int64_t max_ms);
 void run_clear_status(struct chaos_run *); /* before other code prints */
-/* Waits until the cluster has recovered, at most for the plan's timeout.  False: it has not, or a
- * node is down, and `why` says what is wrong. */
+/* Waits until the cluster and every workload have recovered, at most for the plan's timeout.
+ * False: they have not, or a node is down, and `why` says what is wrong. */
 must_check bool run_await_recovery(struct chaos_run *, struct text *why);
 /* A node of the run's own cluster whose process has ended; NULL: there is none. */
 struct local_node *run_find_down_node(struct chaos_run *);

@@ -7,8 +7,11 @@
 #include "common/base/prng.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
+#include "controller/cli/chaos/check/check.h"
 #include "controller/cli/chaos/faults/hook.h"
+#include "controller/cli/chaos/health_sampler.h"
 #include "controller/cli/chaos/inspection.h"
+#include "controller/cli/chaos/provenance.h"
 #include "controller/cli/chaos/schedule.h"
 #include "controller/cli/chaos/testbed/testbed.h"
 #include "controller/cli/chaos/workload/workload.h"
@@ -25,6 +28,12 @@
 
 #define MOVE_INTERVAL_MS 700
 #define SKIP_PAUSE_MS 200
+#define SKIPS_MAX 10 /* after which a fault gets no overtime */
+#define EFFECT_PROBE_MS 500
+#define FIRST_HEALTH_MS 10000
+#define CALM_US (CHECK_ALARM_US + CHECK_SAMPLE_GAP_US)
+#define CALM_PROBE_MS 1000
+#define CALM_STALL_US 10000000 /* longer than a rebalance */
 #define TARGET_WAIT_MS 30000
 #define FINAL_READ_MS 120000 /* and 1 ms for every ten records */
 #define PROBE_PAUSE_MS 200
@@ -83,6 +92,55 @@ static void require_recovery(struct chaos_run *run, const char *after)
 		run_record_problem(run, "the cluster did not recover within %s after %s: %s",
 				   text_of_duration(run->cli, run->plan->recovery_timeout_ms),
 				   after, reason);
+}
+
+/* An alarm can be ascribed to a fault only if health had none before. */
+static void await_first_health(struct chaos_run *run)
+{
+	int64_t deadline_ms = cli_now_ms() + FIRST_HEALTH_MS;
+
+	run->phase = "waiting for health";
+	while (!run->progress.health_us[HISTORY_OK] && cli_now_ms() < deadline_ms &&
+	       !must_stop(run))
+		run_tick(run, deadline_ms - cli_now_ms());
+}
+
+/* Health covers all topics, so an alarm is right while any of them still catches up. */
+static bool is_cluster_calm(struct chaos_run *run)
+{
+	struct probe probe = run->probe;
+	char reason[RUN_TEXT_BYTES];
+	struct text why;
+
+	text_init(&why, reason, sizeof(reason));
+	probe.checks_all_topics = true;
+	return !workload_find_stalled(run->workload, &run->progress,
+				      history_now_us() - CALM_STALL_US) &&
+	       probe_is_recovered(&probe, &why);
+}
+
+/* Holds the next fault back until the alarm ends, or until the checker can call it false. */
+static void await_alarm_end(struct chaos_run *run)
+{
+	int64_t deadline_ms = cli_now_ms() + run->plan->recovery_timeout_ms + CALM_US / 1000;
+	struct history_event calm = { .kind = HISTORY_CALM };
+
+	run->phase = "waiting for health";
+	calm.began_us = calm.at_us = history_now_us();
+	while (run->progress.health_us[HISTORY_OK] <= run->undone_us) {
+		if (calm.at_us - calm.began_us >= CALM_US || cli_now_ms() >= deadline_ms ||
+		    must_stop(run) || run_find_down_node(run)) {
+			calm.outcome = HISTORY_UNKNOWN;
+			break;
+		}
+		run_tick(run, CALM_PROBE_MS);
+		if (history_now_us() - calm.at_us < CALM_PROBE_MS * 1000)
+			continue;
+		if (!is_cluster_calm(run) || history_now_us() - calm.at_us > CHECK_SAMPLE_GAP_US)
+			calm.began_us = history_now_us();
+		calm.at_us = history_now_us();
+	}
+	run_record(run, calm);
 }
 
 /* ---- one fault ------------------------------------------------------------------------------- */
@@ -197,22 +255,53 @@ static void undo_fault(struct chaos_run *run, struct active_fault *f)
 			   entry->name, f->target.id, f->detail.at);
 }
 
+static bool has_cluster_changed(struct chaos_run *run, int64_t epoch_sum)
+{
+	char reason[RUN_TEXT_BYTES];
+	struct text why;
+
+	text_init(&why, reason, sizeof(reason));
+	return !probe_is_recovered(&run->probe, &why) || run->probe.epoch_sum != epoch_sum;
+}
+
+/* A hook's exit code does not show that it reached its target.  False: nothing has changed. */
+static bool await_hook_effect(struct chaos_run *run, int64_t until_ms)
+{
+	int64_t epoch_sum = run->probe.epoch_sum;
+
+	while (!has_cluster_changed(run, epoch_sum)) {
+		if (cli_now_ms() >= until_ms || must_stop(run))
+			return false;
+		run_load_until(run, i64_min(until_ms, cli_now_ms() + EFFECT_PROBE_MS), true);
+	}
+	return true;
+}
+
+static struct fault_coverage *get_coverage(struct chaos_run *run, const struct schedule_step *step)
+{
+	return &run->coverage[step->fault - run->plan->faults];
+}
+
 static void run_fault(struct chaos_run *run, const struct schedule_step *step, int64_t end_ms)
 {
 	struct active_fault f = { .step = step };
 	const char *name = run->phase = step->fault->name;
+	bool was_healthy = run->progress.health_us[HISTORY_OK] > run->undone_us;
 	bool has_target = await_target(run, &f);
 	struct history_event event = { .kind = HISTORY_FAULT,
 				       .at_us = history_now_us(),
 				       .fault = run->n_faults++,
 				       .name = str_of(name) };
 	enum fault_result result = has_target ? inject_fault(run, &f) : FAULT_SKIPPED;
-	int64_t undone_ms;
+	struct history_event end = { .kind = HISTORY_FAULT_END, .fault = event.fault };
+	int64_t until_ms = i64_min(end_ms, cli_now_ms() + step->fault_ms);
 
 	event.outcome = result == FAULT_DONE      ? HISTORY_OK
 			: result == FAULT_SKIPPED ? HISTORY_FAILED
 						  : HISTORY_UNKNOWN;
 	run->n_injected += result != FAULT_SKIPPED;
+	get_coverage(run, step)->is_injected |= result != FAULT_SKIPPED;
+	get_coverage(run, step)->n_skipped += result == FAULT_SKIPPED;
 	event.text = str_of(result == FAULT_DONE ? describe_target(run, &f) : f.detail.at);
 	run_record(run, event);
 	if (result == FAULT_SKIPPED) {
@@ -227,20 +316,39 @@ static void run_fault(struct chaos_run *run, const struct schedule_step *step, i
 		return;
 	}
 	run_print(run, "%s %s", name, event.text.at);
-	run_load_until(run, i64_min(end_ms, cli_now_ms() + step->fault_ms), true);
+	if (step->fault->hook && !await_hook_effect(run, until_ms))
+		end.flags = HISTORY_UNNOTICED;
+	run_load_until(run, until_ms, true);
 	undo_fault(run, &f);
-	run_record(run, (struct history_event){ .kind = HISTORY_FAULT_END, .fault = event.fault });
-	undone_ms = cli_now_ms();
+	run_record(run, end);
+	run->undone_us = history_now_us();
 	if (!must_stop(run))
 		require_recovery(run, name);
-	if (!must_stop(run))
-		run_print(run, "  undone; recovered in %s",
-			  text_of_duration(run->cli, cli_now_ms() - undone_ms));
+	if (must_stop(run))
+		return;
+	run_print(run, "  undone; recovered in %s",
+		  text_of_duration(run->cli, (history_now_us() - run->undone_us) / 1000));
+	if (was_healthy)
+		await_alarm_end(run);
+}
+
+static bool is_fault_due(const struct fault_coverage *coverage)
+{
+	return !coverage->is_injected && coverage->n_skipped < SKIPS_MAX;
+}
+
+static bool is_any_fault_due(const struct chaos_run *run)
+{
+	for (int i = 0; i < run->plan->n_faults; i++)
+		if (is_fault_due(&run->coverage[i]))
+			return true;
+	return false;
 }
 
 static void run_schedule(struct chaos_run *run)
 {
 	int64_t end_ms = cli_now_ms() + run->plan->duration_ms;
+	int64_t latest_ms = end_ms + run->plan->overtime_ms;
 	struct schedule_step step;
 
 	if (run->plan->n_faults == 0) {
@@ -249,13 +357,16 @@ static void run_schedule(struct chaos_run *run)
 		return;
 	}
 	require_recovery(run, "the start");
-	while (run->n_faults <= HISTORY_ID_MAX &&
-	       schedule_get_step(run->plan, run->seed, run->n_faults, &step)) {
+	for (int32_t i = 0;
+	     i <= HISTORY_ID_MAX && schedule_get_step(run->plan, run->seed, i, &step); i++) {
+		int64_t until_ms = is_fault_due(get_coverage(run, &step)) ? latest_ms : end_ms;
+
 		run->phase = "no fault";
-		run_load_until(run, i64_min(end_ms, cli_now_ms() + step.quiet_ms), false);
-		if (cli_now_ms() >= end_ms || must_stop(run))
+		run_load_until(run, i64_min(until_ms, cli_now_ms() + step.quiet_ms), false);
+		if (cli_now_ms() >= (is_any_fault_due(run) ? latest_ms : end_ms) || must_stop(run))
 			return;
-		run_fault(run, &step, end_ms);
+		if (cli_now_ms() < until_ms)
+			run_fault(run, &step, until_ms);
 	}
 }
 
@@ -274,6 +385,7 @@ static void record_settings(struct chaos_run *run)
 	const struct chaos_plan *plan = run->plan;
 	struct arena *mem = &run->cli->mem;
 
+	provenance_record(run);
 	run_record_info(run, "plan", run->plan_name);
 	run_record_info(run, "seed", arena_printf(mem, "%" PRIu64, run->seed).at);
 	run_record_info(run, "cluster",
@@ -417,12 +529,34 @@ static int start_workload(struct chaos_run *run, uint32_t kinds)
 
 /* ---- the end --------------------------------------------------------------------------------- */
 
+/* "kill@leader, stop (skipped)"; empty if every fault of the plan was injected. */
+static const char *list_missing_faults(struct chaos_run *run)
+{
+	struct text list;
+
+	text_init(&list, arena_must(&run->cli->mem, RUN_TEXT_BYTES), RUN_TEXT_BYTES);
+	for (int i = 0; i < run->plan->n_faults; i++) {
+		const struct plan_fault *fault = &run->plan->faults[i];
+
+		if (run->coverage[i].is_injected)
+			continue;
+		text_printf(&list, "%s%s", list.n ? ", " : "", fault->name);
+		if (fault->target != TARGET_UNSET)
+			text_printf(&list, "@%s", chaos_get_target_name(fault->target));
+		if (run->coverage[i].n_skipped)
+			text_printf(&list, " (skipped)");
+	}
+	return list.at;
+}
+
 /* A run that has not done what its plan asks must not pass.  Ctrl-C is the usual end of one that
  * only watches. */
 static void record_shortfall(struct chaos_run *run)
 {
-	const char *cause = run_get_interruption();
+	const char *cause = run_get_interruption(), *missing = list_missing_faults(run);
 
+	if (*missing)
+		run_record_info(run, "not-injected", missing);
 	if (cause)
 		run_record_info(run, "interrupted", cause);
 	if (cause && (run->plan->n_faults || strcmp(cause, "SIGINT") != 0))
@@ -431,12 +565,49 @@ static void record_shortfall(struct chaos_run *run)
 		run_record_info(run, "incomplete",
 				run->n_faults ? "all faults were skipped"
 					      : "the run ended before its first fault; run longer");
+	else if (*missing && !run->has_problem)
+		run_record_info(
+			run, "incomplete",
+			arena_printf(&run->cli->mem, "the run never injected %s", missing).at);
+}
+
+/* Each move disturbs the replicas, so this workload's recovery is checked only once. */
+static void require_last_move(struct chaos_run *run)
+{
+	int64_t deadline_ms = cli_now_ms() + run->plan->recovery_timeout_ms;
+	int32_t n_before = run->n_moves;
+
+	while (run->n_moves == n_before && !must_stop(run)) {
+		run_load_until(run, cli_now_ms() + PROBE_PAUSE_MS, false);
+		if (run->n_moves == n_before && cli_now_ms() >= deadline_ms)
+			run_record_problem(run, "reassignments fail after the last fault: %s",
+					   run->move_error);
+	}
+}
+
+/* On an existing cluster health may be unavailable: it may be Kafka, or the user may lack ACLs. */
+static void finish_sampling(struct chaos_run *run)
+{
+	const int64_t *sampled_us = run->progress.health_us;
+	int64_t deadline_ms = cli_now_ms() + run->plan->recovery_timeout_ms;
+
+	while ((run->bed || run->health_program) && !sampled_us[HISTORY_OK] &&
+	       !sampled_us[HISTORY_FAILED] && !run->has_problem) {
+		if (cli_now_ms() >= deadline_ms || must_stop(run)) {
+			run_record_info(run, "incomplete", "health never gave a verdict");
+			break;
+		}
+		run_tick(run, PROBE_PAUSE_MS);
+	}
+	health_sampler_stop(run);
 }
 
 static void finish_workload(struct chaos_run *run)
 {
 	bool had_problem = run->has_problem;
 
+	if (run->plan->reassigns && run->n_moves)
+		require_last_move(run);
 	record_shortfall(run);
 	if (!workload_is_running(run->workload))
 		run_record_problem(run, "the workload ended before the run");
@@ -448,6 +619,10 @@ static void finish_workload(struct chaos_run *run)
 	inspection_restart_crashed_nodes(run);
 	if (!had_problem)
 		require_recovery(run, "the last fault");
+	if (run->stall && !run->has_problem)
+		run_record_info(run, "incomplete",
+				arena_printf(&run->cli->mem, "at the end, %s", run->stall).at);
+	finish_sampling(run);
 	run_print(run, "reading all records back");
 	if (workload_finish(run->workload, FINAL_READ_MS + run->progress.n_acknowledged / 10))
 		run_record_problem(run, "the workload did not complete its final read");
@@ -477,6 +652,9 @@ static int record_run(struct chaos_run *run)
 				"the queue workload was skipped, and the plan has no other");
 		run_record(run, (struct history_event){ .kind = HISTORY_END });
 	} else if (!(code = start_workload(run, kinds))) {
+		health_sampler_start(run);
+		if (run->plan->n_faults)
+			await_first_health(run);
 		run_schedule(run);
 		finish_workload(run);
 	}

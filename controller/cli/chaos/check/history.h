@@ -51,7 +51,7 @@ enum history_kind {
 	/* fault, name: its type, text: its target, outcome; at_us is before the injection.  FAILED:
 	 * it was skipped, and text says why.  UNKNOWN: the injection failed. */
 	HISTORY_FAULT,
-	HISTORY_FAULT_END, /* fault: it was undone */
+	HISTORY_FAULT_END, /* fault, flags: it was undone */
 	HISTORY_REPLICAS,  /* topic, partition, text, outcome: equal, different, or not compared */
 	HISTORY_PROBLEM,   /* text: for example, a node crashed; the run fails */
 	HISTORY_END,       /* the run is complete; without this event no history passes */
@@ -80,6 +80,15 @@ enum history_kind {
 	 * after a last consumer has accepted all that it could get, and before the dead letters are
 	 * read.  Each partition of a queue needs one. */
 	HISTORY_QUEUE_END,
+	/* name, began_us, outcome: whether one run of `weir cluster health` said that "writes",
+	 * "reads" or "commits" work.  For the name "cluster", FAILED is any alarm and UNKNOWN means
+	 * that the command gave no verdict; text has the details. */
+	HISTORY_HEALTH,
+	HISTORY_ALIVE, /* about once a second, while the clients' process runs */
+	/* began_us: since then no fault was active, every probe found the cluster whole, and all
+	 * workloads made progress.  Health had no alarm before the last fault.  outcome OK: it has
+	 * none now. */
+	HISTORY_CALM,
 };
 
 /* FAILED only if the operation certainly had no effect. */
@@ -94,6 +103,10 @@ enum history_flag {
 	HISTORY_TOMBSTONE = 32,     /* a record that deletes its key; it too has a unique value */
 	/* A consumer whose library may deliver records again when their leader changes. */
 	HISTORY_MAY_REPEAT = 64,
+	HISTORY_UNNOTICED = 128, /* a hook during which the cluster showed no change */
+	/* A consumer that no rebalance or transaction holds up: it reads all the time, or commits
+	 * offset 0 again and again.  Its name stays when it is restarted. */
+	HISTORY_WITNESS = 256,
 };
 
 #define HISTORY_ID_MAX 999999 /* of a client, topic, partition, session or fault */

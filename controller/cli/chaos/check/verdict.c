@@ -22,6 +22,11 @@ static const struct {
 	[CHECK_INCONCLUSIVE] = { "inconclusive", "INCONCLUSIVE", OUT_YELLOW, CLI_PARTLY },
 };
 
+static const char *describe_unnoticed(struct cli *cli, int64_t n)
+{
+	return n ? arena_printf(&cli->mem, "; %" PRId64 " had no visible effect", n).at : "";
+}
+
 /* The verdict in a sentence; not escaped. */
 static const char *summarize(struct cli *cli, const struct check_result *r)
 {
@@ -34,9 +39,10 @@ static const char *summarize(struct cli *cli, const struct check_result *r)
 	if (r->status == CHECK_PASSED)
 		return arena_printf(&cli->mem,
 				    "no anomaly%s in %" PRId64
-				    " acknowledged records and %zu fault%s",
+				    " acknowledged records and %zu fault%s%s",
 				    r->n_anomalies ? " beyond the allowed ones" : "",
-				    r->n_acknowledged, r->n_faults, r->n_faults == 1 ? "" : "s")
+				    r->n_acknowledged, r->n_faults, r->n_faults == 1 ? "" : "s",
+				    describe_unnoticed(cli, r->n_unnoticed))
 			.at;
 	for (size_t i = 0; i < r->n_anomalies; i++) {
 		const struct anomaly *a = &r->anomalies[i];
@@ -95,9 +101,9 @@ static void print_faults(struct cli *cli, const struct check_result *r)
 	if (r->n_injected + r->n_skipped)
 		printf("\n%-24s %5s  %s\n", "FAULT", "COUNT", "LONGEST OUTAGE");
 	for (size_t i = 0; i < r->n_injected; i++)
-		printf("%-24s %5" PRId64 "  %s\n", text_of_user_str(cli, r->injected[i].type),
-		       r->injected[i].count,
-		       text_of_duration(cli, r->injected[i].outage_us / 1000));
+		printf("%-24s %5" PRId64 "  %s%s\n", text_of_user_str(cli, r->injected[i].type),
+		       r->injected[i].count, text_of_duration(cli, r->injected[i].outage_us / 1000),
+		       describe_unnoticed(cli, r->injected[i].n_unnoticed));
 	for (size_t i = 0; i < r->n_skipped; i++)
 		printf("%-24s %5" PRId64 "  skipped: %s\n",
 		       text_of_user_str(cli, r->skipped[i].type), r->skipped[i].count,
@@ -119,6 +125,12 @@ static void print_verdict(struct cli *cli, const struct check_result *r, const c
 			  const char *report_path)
 {
 	print_counts(cli, r);
+	printf("%-18s ", "health");
+	report_write_health(stdout, r);
+	if (r->health.why_unanswered && r->health.n_unanswered == r->health.n_samples)
+		printf("%-18s %s\n", "", text_of_user(cli, r->health.why_unanswered));
+	printf("%-18s ", "checked for");
+	report_write_checked(stdout, r);
 	print_faults(cli, r);
 	for (size_t i = 0; i < r->n_anomalies; i++)
 		print_anomaly(cli, &r->anomalies[i]);
@@ -165,6 +177,7 @@ static void put_faults(struct json *j, const struct check_result *r)
 		else
 			json_i64(j, "duration_ms", (f->end_us - f->at_us) / 1000);
 		json_f64(j, "outage_ms", (double)f->outage_us / 1000);
+		json_bool(j, "unnoticed", f->is_unnoticed);
 		json_close(j);
 	}
 	json_close(j);
@@ -214,6 +227,21 @@ static void put_queue(struct json *j, const struct check_result *r)
 	json_close(j);
 }
 
+static void put_health(struct json *j, const struct health_counts *h)
+{
+	json_object(j, "health");
+	json_i64(j, "samples", h->n_samples);
+	json_i64(j, "alarms", h->n_alarms);
+	json_i64(j, "unanswered", h->n_unanswered);
+	json_i64(j, "alarms_judged", h->n_alarms_judged);
+	json_array(j, "compared");
+	for (int i = 0; i < SUBJECT_CLUSTER; i++)
+		if (h->is_compared[i])
+			json_str(j, NULL, str_of(health_subject_names[i]));
+	json_close(j);
+	json_close(j);
+}
+
 static void print_json(struct cli *cli, const struct check_result *r, const char *history_path,
 		       const char *report_path)
 {
@@ -244,7 +272,12 @@ static void print_json(struct cli *cli, const struct check_result *r, const char
 		json_str(&j, r->infos[i].name.at, r->infos[i].text);
 	json_close(&j);
 	put_queue(&j, r);
+	put_health(&j, &r->health);
 	put_anomalies(&j, r);
+	json_array(&j, "checked");
+	for (size_t i = 0; i < r->n_checked; i++)
+		json_str(&j, NULL, str_of(r->checked[i]));
+	json_close(&j);
 	put_faults(&j, r);
 	put_summaries(&j, "fault_types", r->injected, r->n_injected);
 	put_summaries(&j, "skipped_faults", r->skipped, r->n_skipped);
@@ -334,10 +367,32 @@ int verdict_run_check(struct cli *cli)
 	return verdict_check_file(cli, path, cli_flag(cli, "report"));
 }
 
+static void note_success(struct chaos_progress *p, const struct history_event *e)
+{
+	static const enum history_kind kinds[N_PROGRESS_ACTIVITIES] = {
+		[PROGRESS_WRITE] = HISTORY_SEND,
+		[PROGRESS_READ] = HISTORY_READ,
+		[PROGRESS_COMMIT] = HISTORY_COMMIT,
+		[PROGRESS_ACCEPT] = HISTORY_ACCEPT,
+	};
+	int64_t *times = p->success_us[i32_min(e->topic, PROGRESS_TOPICS - 1)];
+
+	if (e->kind == HISTORY_COMMIT && e->offset == 0) /* of a witness, not of a member */
+		return;
+	for (int i = 0; i < N_PROGRESS_ACTIVITIES; i++)
+		if (e->kind == kinds[i])
+			times[i] = i64_max(times[i], e->began_us ? e->began_us : e->at_us);
+}
+
 static bool count_event(struct history_reader *reader, const struct history_event *e)
 {
 	struct chaos_progress *p = reader->user;
 
+	if (e->outcome == HISTORY_OK)
+		note_success(p, e);
+	if (e->kind == HISTORY_HEALTH &&
+	    str_eq(e->name, str_of(health_subject_names[SUBJECT_CLUSTER])))
+		p->health_us[e->outcome] = e->began_us;
 	p->n_read += e->kind == HISTORY_READ || e->kind == HISTORY_DELIVER;
 	if (e->kind == HISTORY_SEND && e->outcome == HISTORY_OK) {
 		p->n_acknowledged++;
