@@ -195,6 +195,7 @@ void peer_watch_send_probes(struct peer_watch *w, int64_t allowance_ms)
 			send_probe(p, allowance_ms);
 }
 
+/* can-restart finds the brokers of a problem by the words "broker N ". */
 void peer_watch_report(const struct peer_watch *w, struct arena *mem, Weir__NodeFindings *all)
 {
 	int32_t self = w->zero->broker->conf->node_id;

@@ -10,6 +10,7 @@
 #include "broker/api/data/metadata_hold.h"
 #include "broker/coord/topic_creation.h"
 #include "broker/coord/txn/txns.h"
+#include "broker/shard/tasks/service_check.h"
 #include "common/base/log.h"
 #include "kafka/find_coordinator.h"
 
@@ -66,12 +67,16 @@ enum api_ret coordinator_topic_create(struct req *q, struct str home,
 void coordinator_topic_log_failure(struct forward *f, struct str home)
 {
 	const Weir__Response *r = forward_body(f, WEIR__RESPONSE__BODY_TOPICS);
-	int32_t code = r && r->topics->n_topics > 0 ? r->topics->topics[0]->code : f->call.code;
+	const Weir__TopicResult *t = r && r->topics->n_topics > 0 ? r->topics->topics[0] : NULL;
+	int32_t code = t ? t->code : f->call.code;
 
-	if (code != KERR_NONE && code != KERR_TOPIC_ALREADY_EXISTS)
-		log_warn("group", "the coordinators' internal topic cannot be created",
-			 F_STR("topic", home), F_Z("error", kerr_name(code)),
-			 F_STR("message", f->call.message));
+	if (code == KERR_NONE || code == KERR_TOPIC_ALREADY_EXISTS)
+		return;
+	if (t) /* health reports a missing controller by itself */
+		service_check_note_missing_topic(f->q->shard, home);
+	log_warn("group", "the coordinators' internal topic cannot be created",
+		 F_STR("topic", home), F_Z("error", kerr_name(code)),
+		 F_STR("message", t ? str_of(t->message) : f->call.message));
 }
 
 /* Whatever the controller said, the newest image tells whether the topic is there. */

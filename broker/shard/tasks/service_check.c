@@ -10,7 +10,8 @@
 #include "common/meta/topic_names.h"
 
 #define CRITICAL_MS 5000
-#define RECHECK_MS 100 /* while a problem is reported */
+#define RECHECK_MS 100          /* while a problem is reported */
+#define CREATION_RETRY_MS 15000 /* clients back off, and try other brokers in between */
 #define TURN_PARTITIONS 256
 #define SILENCE_STEP_MS_MAX 1000 /* a pause of the whole process is no shard's silence */
 
@@ -56,6 +57,10 @@ struct service_check {
 	struct list unchecked; /* the suspects that are left in this round */
 	struct summary found[SERVICES];
 	bool has_problems;
+	struct {
+		struct str topic; /* null: none has failed */
+		int64_t first_ms, last_ms;
+	} failed_creation;
 	_Atomic bool has_run; /* since the last report */
 	atomic_flag busy;     /* guards `published` */
 	struct summary published[SERVICES];
@@ -157,11 +162,46 @@ static bool check_partition(struct partition *p)
 
 /* ---- one shard ------------------------------------------------------------------------------- */
 
+static bool is_creation_failing(const struct shard *s)
+{
+	const struct service_check *c = s->service_check;
+
+	return !str_null(c->failed_creation.topic) &&
+	       env_mono_ms(s->env) - c->failed_creation.last_ms < CREATION_RETRY_MS &&
+	       !image_topic_named(s->image, c->failed_creation.topic);
+}
+
+void service_check_note_missing_topic(struct shard *s, struct str topic)
+{
+	struct service_check *c = s->service_check;
+
+	if (!is_creation_failing(s))
+		c->failed_creation.first_ms = env_mono_ms(s->env);
+	c->failed_creation.topic = topic;
+	c->failed_creation.last_ms = env_mono_ms(s->env);
+}
+
+static void count_failed_creation(struct shard *s)
+{
+	struct service_check *c = s->service_check;
+	struct summary *to = &c->found[SERVICE_COMMITS];
+	int64_t lasted_ms = c->failed_creation.last_ms - c->failed_creation.first_ms;
+
+	if (!is_creation_failing(s) || lasted_ms < CRITICAL_MS)
+		return;
+	to->n_partitions++;
+	to->longest = (struct problem){ "the topic cannot be created; see the broker's log",
+					lasted_ms, -1 };
+	(void)snprintf(to->partition, sizeof(to->partition), "%.*s",
+		       (int)c->failed_creation.topic.n, c->failed_creation.topic.at);
+}
+
 static void publish_round(struct shard *s)
 {
 	struct service_check *c = s->service_check;
 	int64_t n = 0;
 
+	count_failed_creation(s);
 	for (int i = 0; i < SERVICES; i++)
 		n += c->found[i].n_partitions;
 	spin_lock(&c->busy);

@@ -14,4 +14,6 @@ void service_check_free(struct shard *); /* after the partitions */
 void service_check_run(struct shard *);  /* about once a second */
 /* New metadata may have ended a problem, which health then should not show beside it. */
 void service_check_note_image(struct shard *);
+/* A client needed the coordinators' topic, whose name is static, and it could not be created. */
+void service_check_note_missing_topic(struct shard *, struct str topic);
 void service_check_report(struct broker *, struct arena *, Weir__NodeFindings *); /* on shard 0 */
