@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.msg import call
 from lib.secure import Secure
 from lib.web import CONF, CONTROLLER_CONF, get, get_json
 
@@ -94,6 +95,7 @@ def no_verdict_succeeds_without_evidence():
         expect_no_success(c, HIDDEN, "--command-config", str(alice))
 
         c.pause(3)
+        expect_eq(c.weir("cluster", "can-restart", "1", check=False).returncode, 3, "can-restart right after a fault")
         wait_for(lambda: "\nweir_health 3\n" in get(c, 101, "/metrics")[2], 30, "the metric to be unknown")
         expect_no_success(c, SILENT)
 
@@ -121,6 +123,36 @@ def the_running_cluster_is_compared_with_its_files():
         append_options(c, 101, f"controller.quorum.voters=101@{own},102@{own.replace('127.0.0.1', '127.0.0.2')}")
         c.restart(101)
         wait_for(lambda: "add-voter 102" in find_check(c, "voters").get("detail", ""), 30, "the missing voter")
+
+
+@test
+def faults_that_leave_the_isrs_whole_reach_the_verdicts():
+    with Cluster(controllers=3) as c:
+        def read_code(*words):
+            return c.weir(*words, "-b", c.nodes[1]["address"], check=False).returncode
+
+        def read_commits():
+            call(c, "FindCoordinator", 1, key="g")
+            return read_health(c)["commits"]
+        c.weir("topics", "create", "__consumer.offsets")    # it collides with the internal topic
+        wait_for(lambda: read_commits() == "failed", 60, "commits to fail")
+        c.weir("topics", "delete", "__consumer.offsets", "--yes")
+        wait_for(lambda: read_commits() == "ok", 60, "commits to work")
+
+        c.weir("configs", "set", "brokers/2", f"log.dir.free.bytes.min={1 << 60}")
+        wait_for(lambda: "disks broken" in " ".join(c.weir("doctor", check=False).stdout.split()), 30, "doctor to name the disk")
+        c.weir("configs", "unset", "brokers/2", "log.dir.free.bytes.min")
+
+        append_options(c, 3, f"advertised.listeners=PLAINTEXT://{c.nodes[2]['address']}")
+        c.restart(3)
+        wait_for(lambda: [read_code("cluster", "can-restart", node) for node in "13"] == [3, 0], 60,
+                 "only the broker with the wrong address to be restartable")
+
+        c.kill(102)
+        c.kill(103)
+        wait_for(lambda: read_health(c)["controller"] < 0, 30, "the quorum to be lost")
+        for line in ("leaders balance --dry-run", "topics find"):
+            expect_eq(read_code(*line.split(), "--controller", c.nodes[101]["address"], "--timeout", "3"), 3, line)
 
 
 @test

@@ -250,12 +250,9 @@ const char *link_refusal(const struct cli *cli)
 	return cli->link ? cli->link->refusal : NULL;
 }
 
-void link_require_controller(struct cli *cli)
+bool link_is_to_kafka(const struct cli *cli)
 {
-	if (cli->link && cli->link->is_orphan && !cli->link->is_kafka && !cli->late_code)
-		cli->late_code = cli_fail(cli, CLI_UNREACHABLE,
-					  "the result is unknown: without an active controller, a "
-					  "broker's metadata may be out of date");
+	return cli->link && cli->link->is_kafka;
 }
 
 void link_close(struct cli_link *link)
@@ -424,17 +421,6 @@ static bool is_look(const Weir__Request *request)
 	       request->body_case == WEIR__REQUEST__BODY_DESCRIBE_BALANCER;
 }
 
-/* These commands compute their dry runs from the metadata, and need a controller for the rest. */
-static bool is_dry_run_for_controller(const struct cli *cli)
-{
-	static const char *const prefixes[] = { "brokers ", "leaders ", "replicas " };
-
-	for (size_t i = 0; cli->cmd && i < ARRAY_LEN(prefixes); i++)
-		if (strncmp(cli->cmd->path, prefixes[i], strlen(prefixes[i])) == 0)
-			return cli_switch(cli, "dry-run");
-	return false;
-}
-
 static int ask_orphan(struct cli *cli, const Weir__Request *request, const char *what,
 		      Weir__Response **out)
 {
@@ -459,8 +445,6 @@ static int ask_orphan(struct cli *cli, const Weir__Request *request, const char 
 			link->refusal ? "can commit changes" : "responds", link->target.addr.host,
 			link->target.addr.port);
 	cli->is_orphan_told = true;
-	if (cli->sight & VISIBILITY_PLANS || is_dry_run_for_controller(cli))
-		link_require_controller(cli);
 	r->body_case = WEIR__RESPONSE__BODY_CONTROLLER;
 	r->controller = link->controller;
 	return copy(cli, r, out) ? CLI_FAILED : CLI_OK;

@@ -30,9 +30,7 @@ must_check enum err link_ask(struct cli *, struct addr controller, const Weir__R
 /* When no controller decides: what the last one that our broker reached said of it.  NULL: none was
  * reached, or one decides. */
 const char *link_refusal(const struct cli *);
-/* For a verdict or plan from the metadata that was just read.  If that came from a broker without
- * a controller, prints why the result is unknown, and the command ends with CLI_UNREACHABLE. */
-void link_require_controller(struct cli *);
+bool link_is_to_kafka(const struct cli *); /* its views never have a controller */
 /* Forgets a broker that reached no controller: there may be one by now. */
 void link_refresh(struct cli *);
 void link_close(struct cli_link *); /* NULL is fine */

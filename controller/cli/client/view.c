@@ -11,6 +11,30 @@
 static int load(struct cli *, struct view *);
 static bool is_named(const struct view_walk *, const struct image_topic *);
 
+void view_require_controller(struct cli *cli, const struct view *v)
+{
+	const Weir__ControllerState *c = v->controller;
+	bool is_active = c->id >= 0 && !(c->has_active && c->active < 0);
+
+	if (!is_active && !link_is_to_kafka(cli) && !cli->late_code)
+		cli->late_code =
+			cli_fail(cli, CLI_UNREACHABLE,
+				 "the result is unknown: without an active controller, the "
+				 "metadata may be out of date");
+}
+
+/* These commands compute their dry runs from the metadata, and need a controller for the rest. */
+static bool is_dry_run_for_controller(const struct cli *cli)
+{
+	static const char *const prefixes[] = { "brokers ", "leaders ", "replicas ",
+						"topics delete" };
+
+	for (size_t i = 0; cli->cmd && i < ARRAY_LEN(prefixes); i++)
+		if (strncmp(cli->cmd->path, prefixes[i], strlen(prefixes[i])) == 0)
+			return cli_switch(cli, "dry-run");
+	return false;
+}
+
 /* In its own memory, which is the command's as long as the questions are asked. */
 int view_load(struct cli *cli, struct view *v)
 {
@@ -26,6 +50,8 @@ int view_load(struct cli *cli, struct view *v)
 	cli->mem = command;
 	if (code)
 		view_fini(v);
+	else if (is_dry_run_for_controller(cli))
+		view_require_controller(cli, v);
 	return code;
 }
 

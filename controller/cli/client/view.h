@@ -16,6 +16,9 @@ struct view {
 must_check int view_load(struct cli *, struct view *);
 /* For completion: no sentence, and not longer than this. */
 must_check int view_load_quietly(struct cli *, struct view *, int64_t timeout_ms);
+/* For a verdict or plan from the view.  Without an active controller it prints why the result is
+ * unknown, and the command ends with CLI_UNREACHABLE. */
+void view_require_controller(struct cli *, const struct view *);
 void view_fini(struct view *); /* with all that its pointers lead to */
 
 /* The image out of a snapshot; NULL when it makes no sense. */

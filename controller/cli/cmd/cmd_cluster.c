@@ -224,8 +224,9 @@ static const char *fenced_text(struct cli *cli, const struct view *v, const stru
 static void print_controllers(struct cli *cli, const Weir__ControllerState *c,
 			      const struct health *h)
 {
-	printf("  controllers  %zu of %zu up", size_max(c->n_voters, 1) - c->n_silent_voters,
-	       size_max(c->n_voters, 1));
+	/* Only a leader notices a voter that hangs with its connections open. */
+	printf("  controllers  %s%zu of %zu up", h->is_leaderless ? "at most " : "",
+	       size_max(c->n_voters, 1) - c->n_silent_voters, size_max(c->n_voters, 1));
 	for (size_t i = 0; i < c->n_silent_voters; i++)
 		printf("%s%d", i ? ", " : ", silent: ", c->silent_voters[i]);
 	if (h->is_leaderless)

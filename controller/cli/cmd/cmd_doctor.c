@@ -4,12 +4,11 @@
  * lies in the second step.  So every advertised address is resolved, dialled and asked. */
 #include "common/base/text.h"
 #include "common/base/version.h"
-#include "common/meta/health/health.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/client/cluster.h"
 #include "controller/cli/base/out.h"
-#include "controller/cli/client/view.h"
+#include "controller/cli/model/health.h"
 #include "kafka/api_versions.h"
 #include "kafka/apis.h"
 
@@ -181,28 +180,32 @@ static void say_finding(struct doctor *d, struct finding f, enum grade grade)
 		say(d, f.check, grade, f.told[i]);
 }
 
-static void say_reported(struct doctor *d, const struct view *v)
+/* The controller has a row of its own. */
+static bool concerns_clients(const struct finding *f)
 {
-	static const enum node_check checks[] = {
-		CHECK_SETTINGS, CHECK_REGISTRATIONS, CHECK_PEERS,
-		CHECK_WRITES,   CHECK_SERVING,       CHECK_COMMITS
-	};
-	struct arena *mem = &d->out.cli->mem;
-	Weir__NodeFindings *all = findings_new(mem);
+	static const char *const always[] = { "settings", "registrations", "peers" };
 
-	findings_merge(mem, all, v->controller->findings);
-	for (size_t i = 0; i < v->controller->n_brokers; i++) {
-		const Weir__BrokerState *b = v->controller->brokers[i];
+	for (size_t i = 0; i < ARRAY_LEN(always); i++)
+		if (strcmp(f->check, always[i]) == 0)
+			return f->n_told > 0;
+	return f->grade == GRADE_CRITICAL && !f->can_wait && strcmp(f->check, "controllers") != 0;
+}
 
-		if (b->connected && b->condition)
-			findings_merge(mem, all, b->condition->findings);
+static void say_health(struct doctor *d, const struct view *v)
+{
+	struct health_facts facts = health_get_facts(d->out.cli, v);
+	struct health h;
+
+	health_of_cluster(&d->out.cli->mem, &facts, &h);
+	for (const struct finding *f = h.v; f < h.v + h.n; f++) {
+		if (!concerns_clients(f))
+			continue;
+		say_finding(d, *f, f->grade);
+		if (f->n_told == 0)
+			say(d, f->check, f->grade, f->detail);
 	}
-	for (size_t i = 0; i < ARRAY_LEN(checks); i++) {
-		struct finding f = { .check = node_checks[checks[i]].name };
-
-		finding_add_reported(mem, &f, all, checks[i]);
-		say_finding(d, f, f.grade);
-	}
+	if (has_active_controller(v->controller) && h.evidence[SOURCE_BROKERS].gap)
+		say(d, "node reports", GRADE_UNKNOWN, h.evidence[SOURCE_BROKERS].gap);
 }
 
 static void say_unchecked(struct doctor *d, const struct view *v)
@@ -251,7 +254,7 @@ static int cmd_doctor(struct cli *cli)
 	};
 	struct doctor d = { .worst = GRADE_OK };
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = health_load_view(cli, &v);
 
 	if (code)
 		return code;
@@ -261,7 +264,7 @@ static int cmd_doctor(struct cli *cli)
 		check_broker(&d, &v, v.image->brokers[i]);
 	say_finding(&d, health_of_defaults(&cli->mem, v.image), GRADE_WARNING);
 	say_finding(&d, health_of_clocks(&cli->mem, v.controller), GRADE_WARNING);
-	say_reported(&d, &v);
+	say_health(&d, &v);
 	say_unchecked(&d, &v);
 	check_metadata(&d, &v);
 	check_here(&d);
@@ -273,7 +276,7 @@ static int cmd_doctor(struct cli *cli)
 const struct cmd doctor_commands[] = {
 	{ "doctor", "", 0, 0, "check that a client on this machine can use the cluster",
 	  "Connects to each broker's advertised address and checks that this broker responds\n"
-	  "there. Also shows failing writes, commits and connections between brokers, and\n"
+	  "there. Also shows critical health checks, failing connections between brokers, and\n"
 	  "brokers whose defaults for retention or cleanup.policy differ. Exit code 1 if a\n"
 	  "result is broken or unknown, and 5 if it is unknown because of ACLs.",
 	  "weir doctor -b broker-1.example.net:9092",

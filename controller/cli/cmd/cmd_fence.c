@@ -42,8 +42,7 @@ static int look(struct change *c, const struct view *v)
 static int check_harm(const struct change *c, const struct view *v)
 {
 	struct restart_harm h = restart_harm(v, c->id);
-	struct health_facts facts = health_get_facts(c->cli, v);
-	const char *gap = evidence_assess_brokers(&c->cli->mem, &facts, c->id).gap;
+	const char *gap = restart_find_doubt(c->cli, v, c->id);
 
 	if (!c->held || cli_switch(c->cli, "allow-unavailable") ||
 	    (!gap && h.below + h.offline == 0))

@@ -1,7 +1,6 @@
 /* cmd_find.c - weir topics find: partitions with something to worry about, and why. */
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
-#include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/visibility.h"
 #include "controller/cli/client/view.h"
@@ -142,7 +141,7 @@ int cmd_topics_find(struct cli *cli)
 		if (find(cli, &w, any, &what, &json))
 			finding_row(&o, &w, what, json);
 	out_end(&o);
-	link_require_controller(cli);
+	view_require_controller(cli, &v);
 out:
 	view_fini(&v);
 	return code;

@@ -69,6 +69,8 @@ static int list_partitions(struct cli *cli, const char *kind, bool only_shrunk)
 		    w.partition->isr.n < w.partition->replicas.n)
 			partition_row(&o, &w);
 	out_end(&o);
+	if (only_shrunk)
+		view_require_controller(cli, &v);
 out:
 	view_fini(&v);
 	return code;
@@ -81,11 +83,7 @@ static int cmd_partitions_list(struct cli *cli)
 
 int cmd_isr_list(struct cli *cli)
 {
-	int code = list_partitions(cli, "IsrList", cli_switch(cli, "shrunk"));
-
-	if (cli_switch(cli, "shrunk"))
-		link_require_controller(cli);
-	return code;
+	return list_partitions(cli, "IsrList", cli_switch(cli, "shrunk"));
 }
 
 /* ---- partitions describe --------------------------------------------------------------------- */

@@ -57,6 +57,34 @@ struct restart_harm restart_harm(const struct view *v, int32_t broker)
 	return h;
 }
 
+/* A broker's reports about `stopping` do not count: its restart may be the remedy. */
+static const char *find_peer_problem(struct cli *cli, const Weir__BrokerState *s, int32_t stopping)
+{
+	const Weir__NodeFinding *f =
+		s && s->condition ? findings_get(s->condition->findings, CHECK_PEERS) : NULL;
+	const char *name = arena_printf(&cli->mem, "broker %d ", stopping).at;
+
+	for (size_t i = 0; f && f->grade != GRADE_OK && i < f->n_details; i++)
+		if (!strstr(f->details[i], name))
+			return f->details[i];
+	return NULL;
+}
+
+const char *restart_find_doubt(struct cli *cli, const struct view *v, int32_t broker)
+{
+	struct health_facts facts = health_get_facts(cli, v);
+	const char *doubt = evidence_assess_brokers(&cli->mem, &facts, broker).gap;
+
+	for (int32_t i = 0; i < v->image->n_brokers && !doubt; i++) {
+		int32_t id = v->image->brokers[i]->id;
+
+		if (id != broker)
+			doubt = find_peer_problem(cli, evidence_find_report(v->controller, id),
+						  broker);
+	}
+	return doubt;
+}
+
 static bool is_spared(const struct cli *cli, const struct view_walk *w)
 {
 	return w->partition->replicas.n == 1 && cli_switch(cli, "ignore-single");
@@ -234,11 +262,11 @@ static void print_json(struct cli *cli, const struct view *v, const struct verdi
 	json_end(&j);
 }
 
-static void require_evidence(struct verdict *d, struct evidence evidence)
+static void require_evidence(struct verdict *d, const char *gap)
 {
-	if (d->is_safe && evidence.gap) {
+	if (d->is_safe && gap) {
 		d->is_safe = false;
-		d->unknown = evidence.gap;
+		d->unknown = gap;
 	}
 }
 
@@ -249,7 +277,7 @@ static int judge(struct cli *cli, const struct view *v, struct verdict *d)
 	d->is_broker = image_broker(v->image, d->node) != NULL;
 	if (d->is_broker) {
 		judge_broker(cli, v, d);
-		require_evidence(d, evidence_assess_brokers(&cli->mem, &facts, d->node));
+		require_evidence(d, restart_find_doubt(cli, v, d->node));
 		return CLI_OK;
 	}
 	if (v->controller->id < 0) { /* a broker's metadata lacks the voters */
@@ -267,7 +295,7 @@ static int judge(struct cli *cli, const struct view *v, struct verdict *d)
 	for (size_t i = 0; i < v->controller->n_silent_voters; i++)
 		d->left -= v->controller->silent_voters[i] != d->node;
 	d->is_safe = d->left > d->voters / 2;
-	require_evidence(d, evidence_assess_controller(&cli->mem, &facts));
+	require_evidence(d, evidence_assess_controller(&cli->mem, &facts).gap);
 	return CLI_OK;
 }
 
@@ -280,7 +308,7 @@ int cmd_cluster_can_restart(struct cli *cli)
 	if (parse_i32(str_of(cli->args[0]), &d.node))
 		return cli_fail(cli, CLI_USAGE, "%s is not a node: write its id, for example 2",
 				cli->args[0]);
-	if ((code = health_load_view(cli, &v)))
+	if ((code = health_load_fresh_view(cli, &v)))
 		return code;
 	if ((code = judge(cli, &v, &d)))
 		goto out;
@@ -288,7 +316,8 @@ int cmd_cluster_can_restart(struct cli *cli)
 		print_json(cli, &v, &d);
 	else if (d.unknown)
 		printf("%s  whether node %d can be stopped: %s\n    next: %s cluster health\n",
-		       text_colored(cli, OUT_YELLOW, "UNKNOWN"), d.node, d.unknown, cli->program);
+		       text_colored(cli, OUT_YELLOW, "UNKNOWN"), d.node,
+		       text_of_user(cli, d.unknown), cli->program);
 	else if (d.is_broker)
 		print_broker(cli, &v, &d);
 	else

@@ -23,25 +23,40 @@ struct health_facts health_get_facts(const struct cli *cli, const struct view *v
 	return (struct health_facts){ v->image, v->controller, .hidden = cli->only_part };
 }
 
-static bool awaits_reports(const struct cli *cli, struct view *v)
+/* A report that stays out becomes a gap by itself, so the wait for a fresh one ends. */
+static bool awaits_reports(const struct cli *cli, struct view *v, int64_t waited_ms,
+			   bool must_be_fresh)
 {
 	struct health_facts facts = health_get_facts(cli, v);
+	struct evidence brokers = evidence_assess_brokers(&v->mem, &facts, -1);
 
-	return !cli_flag(cli, "saved") && !evidence_assess_controller(&v->mem, &facts).gap &&
-	       evidence_assess_brokers(&v->mem, &facts, -1).gap;
+	if (cli_flag(cli, "saved") || waited_ms >= cli->timeout_ms ||
+	    evidence_assess_controller(&v->mem, &facts).gap)
+		return false;
+	return brokers.gap ? waited_ms < SETTLE_MS : must_be_fresh && brokers.age_ms >= waited_ms;
+}
+
+static int load_view(struct cli *cli, struct view *v, bool must_be_fresh)
+{
+	int64_t began_ms = cli_now_ms(), waited_ms = 0;
+	int code;
+
+	while (!(code = view_load(cli, v)) && awaits_reports(cli, v, waited_ms, must_be_fresh)) {
+		view_fini(v);
+		cli_sleep_ms(SETTLE_STEP_MS);
+		waited_ms = cli_now_ms() - began_ms;
+	}
+	return code;
 }
 
 int health_load_view(struct cli *cli, struct view *v)
 {
-	int64_t deadline_ms = cli_now_ms() + i64_min(cli->timeout_ms, SETTLE_MS);
-	int code;
+	return load_view(cli, v, false);
+}
 
-	while (!(code = view_load(cli, v)) && awaits_reports(cli, v) &&
-	       cli_now_ms() < deadline_ms) {
-		view_fini(v);
-		cli_sleep_ms(SETTLE_STEP_MS);
-	}
-	return code;
+int health_load_fresh_view(struct cli *cli, struct view *v)
+{
+	return load_view(cli, v, true);
 }
 
 void health_judge(struct cli *cli, const struct view *v, struct health *h)

@@ -6,3 +6,5 @@ struct restart_harm {
 	int32_t below, offline; /* partitions under min.insync.replicas; without a leader */
 };
 struct restart_harm restart_harm(const struct view *, int32_t broker);
+/* Why the other brokers may be unable to take over although they are in sync; or NULL. */
+const char *restart_find_doubt(struct cli *, const struct view *, int32_t broker);

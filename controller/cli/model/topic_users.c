@@ -63,8 +63,6 @@ void topic_users_load(struct cli *cli, const struct view *v, struct topic_users 
 		note_gap(u, CLI_UNREACHABLE, "open transactions", check.missing);
 	if (v->controller->transactions_hidden_from)
 		note_gap(u, CLI_DENIED, "open transactions", "ACLs hide some transactional ids");
-	if (v->controller->id < 0)
-		note_gap(u, CLI_UNREACHABLE, "users", "no controller responds");
 }
 
 /* Offsets from `from` to the high watermark; -1: unknown. */
