@@ -484,6 +484,7 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("connection.max.request.bytes", ""),
 	BROKER("controlled.shutdown.timeout.ms", ""),
 	CONTROLLER("controller.http.listener", ""),
+	CONTROLLER("controller.http.tls.listener.name", ""),
 	CONTROLLER("controller.id", ""),
 	CONTROLLER("disk.demotion.enable", ""),
 	CONTROLLER("disk.slow.min.ms", ""),
