@@ -92,23 +92,23 @@ def rights_on_the_cluster_neither_reveal_topics_and_quotas_nor_purge():
             return [*views, str(mirror.describe(c)), c.weir("trash", "list").stdout]
         allow("all", "cluster")
         allow("all", "topics/*")
-        for name in ("public", "secret"):
+        for name in ("public", "payroll"):
             source.create(name, rf=1)
             c.create(f"{name}.old", rf=1)
             c.weir("topics", "delete", f"{name}.old", "--yes")
         c.weir("quotas", "set", "--user", "customer", "produce=7MB/s")
-        mirror.create(c, source, topics="public|secret")
-        mirror.wait_topic_state(c, "secret", "active")
-        source.weir("topics", "delete", "secret", "--yes")
-        wait_for(lambda: all("secret" in view for view in read_views()), 90, "each view to name the topic")
+        mirror.create(c, source, topics="public|payroll")
+        mirror.wait_topic_state(c, "payroll", "active")
+        source.weir("topics", "delete", "payroll", "--yes")
+        wait_for(lambda: all("payroll" in view for view in read_views()), 90, "each view to name the topic")
 
         administer(c, "acls", "remove", "ANONYMOUS", "--yes", "--force")
         allow("describe", "cluster")
         allow("describe", "topics/public*")
         views = read_views()
-        expect("secret" not in str(views) and all("public" in views[i] for i in (0, 2, 3)), str(views))
+        expect("payroll" not in str(views) and all("public" in views[i] for i in (0, 2, 3)), str(views))
         expect("only the resources" in c.weir("trash", "list").stderr, "no note about the hidden entry")
-        expect_denied(c, "AUTHORIZATION_FAILED", "trash", "list", "secret.old")
+        expect_denied(c, "AUTHORIZATION_FAILED", "trash", "list", "payroll.old")
         expect_denied(c, "describe-configs cluster", "quotas", "list")
         expect("customer" not in c.weir("events").stdout, "the events show a quota")
 
@@ -119,7 +119,7 @@ def rights_on_the_cluster_neither_reveal_topics_and_quotas_nor_purge():
         expect_denied(c, "instead of --all", "trash", "purge", "--all", "--yes")
         c.weir("trash", "purge", "public.old", "--yes")
         allow("describe", "topics/*")
-        expect_eq([item["topic"] for item in c.json("trash", "list")["items"]], ["secret.old"], "the trash")
+        expect_eq([item["topic"] for item in c.json("trash", "list")["items"]], ["payroll.old"], "the trash")
 
 
 if __name__ == "__main__":

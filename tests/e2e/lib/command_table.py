@@ -258,7 +258,9 @@ OVERVIEWS = [
     Row("debug bundle bundle", "cluster health 0", "brokers logdirs 0", "topics describe 0", "doctor 0",
         before=remove_folder("bundle")),
     Row("cluster health", "^HEALTHY", "brokers 3 of 3 up"),
-    Row("cluster check", "brokers ok 3 of 3 up", " 0 brokers silent"),
+    # The direct listener bypasses authentication, which is the only finding.
+    Row("cluster check", "brokers ok 3 of 3 up", " 0 brokers silent", "security warning",
+        lacks("(?<!security) (warning|critical|unknown) "), code=1),
     Row("cluster can-restart 3", "^YES broker 3"),
     Row("balancer status", "mode advise"),
     Row("balancer plan", " 2 - up ", " 3 - leaving "),
