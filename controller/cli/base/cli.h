@@ -58,7 +58,7 @@ enum complete {
 };
 
 struct cli;
-#define CMD_FLAGS_MAX 14
+#define CMD_FLAGS_MAX 18
 struct cmd {
 	const char *path; /* "topics create" */
 	const char *args; /* "TOPIC [TOPIC...]", or "" */

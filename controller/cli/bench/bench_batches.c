@@ -3,12 +3,10 @@
 
 #include "common/base/endian.h"
 
-/* Larger than the blocks that file systems compress, and small enough for a processor's cache. */
-#define POOL_BYTES (256 << 10)
 #define RECORD_FRAMING_BYTES 32 /* at most */
 #define TIMESTAMP_AGE_MS 100    /* a new timestamp costs a checksum of the whole batch */
 
-static void fill_random(uint8_t *to, size_t n, struct prng *prng)
+void bench_fill_random(uint8_t *to, size_t n, struct prng *prng)
 {
 	for (size_t at = 0; at < n; at += sizeof(uint64_t)) {
 		uint64_t bits = prng_u64(prng);
@@ -29,7 +27,7 @@ static struct bench_batch build_batch(struct bufpool *bufs, struct prng *prng, s
 
 	batch_builder_init(&builder, out.buf->at, cap);
 	do {
-		fill_random(value, record_bytes, prng);
+		bench_fill_random(value, record_bytes, prng);
 		ASSERT(batch_builder_add(&builder, &record));
 	} while (builder.n + record_bytes + RECORD_FRAMING_BYTES <= batch_bytes);
 	out.buf->len = (uint32_t)batch_builder_finish(&builder);
@@ -46,7 +44,7 @@ void bench_pool_init(struct bench_pool *pool, struct bufpool *bufs, struct prng 
 
 	pool->batch_bytes = first.buf->len;
 	pool->n_records = first.view.n_records;
-	pool->n_batches = 1 + POOL_BYTES / (int32_t)pool->batch_bytes;
+	pool->n_batches = 1 + BENCH_POOL_BYTES / (int32_t)pool->batch_bytes;
 	pool->batches = mem_alloc(sizeof(first) * (size_t)pool->n_batches);
 	pool->batches[0] = first;
 	for (int32_t i = 1; i < pool->n_batches; i++)
@@ -114,18 +112,33 @@ void bench_stamp_reader_fini(struct bench_stamp_reader *r)
 	codec_state_free(r->codecs);
 }
 
+bool bench_view_batch(struct batch *b, const uint8_t *set, int64_t n, int64_t at)
+{
+	return at < n && batch_view(b, set + at, n - at) == BATCH_OK && b->size <= n - at &&
+	       batch_last_offset(b) < INT64_MAX;
+}
+
+bool bench_unpack_records(struct bench_stamp_reader *r, const struct batch *b, struct str *records)
+{
+	int codec = b->attributes & BATCH_CODEC_MASK;
+
+	*records = (struct str){ (const char *)b->at + BATCH_HEADER_BYTES,
+				 (size_t)b->size - BATCH_HEADER_BYTES };
+	if (codec == CODEC_NONE)
+		return true;
+	if (codec_decompress(r->codecs, codec, *records, &r->plain) || r->plain.n == 0)
+		return false;
+	*records = (struct str){ (const char *)r->plain.at, r->plain.n };
+	return true;
+}
+
 bool bench_read_stamp(struct bench_stamp_reader *r, const struct batch *b, int64_t *due_us)
 {
-	struct str records = { (const char *)b->at + BATCH_HEADER_BYTES,
-			       (size_t)b->size - BATCH_HEADER_BYTES };
-	int codec = b->attributes & BATCH_CODEC_MASK;
 	const uint8_t *stamp;
+	struct str records;
 
-	if (codec != CODEC_NONE) {
-		if (codec_decompress(r->codecs, codec, records, &r->plain) || r->plain.n == 0)
-			return false;
-		records = (struct str){ (const char *)r->plain.at, r->plain.n };
-	}
+	if (!bench_unpack_records(r, b, &records))
+		return false;
 	stamp = find_stamp(b, (const uint8_t *)records.at, records.n);
 	if (!stamp || load_be64(stamp) != r->run_id)
 		return false;

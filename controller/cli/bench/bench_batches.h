@@ -9,6 +9,8 @@
 #include "common/wire/codec.h"
 
 #define BENCH_STAMP_BYTES 16 /* the id of the run and a time, at the start of the first value */
+/* Larger than the blocks that file systems compress, and small enough for a processor's cache. */
+#define BENCH_POOL_BYTES (256 << 10)
 
 struct bench_batch {
 	struct buf *buf; /* immutable: its header is outdated */
@@ -21,6 +23,7 @@ struct bench_pool {
 	uint32_t batch_bytes;
 };
 
+void bench_fill_random(uint8_t *to, size_t n, struct prng *);
 /* A batch has as many records as fit into batch_bytes, and at least one. */
 void bench_pool_init(struct bench_pool *, struct bufpool *, struct prng *, int32_t record_bytes,
 		     int32_t batch_bytes);
@@ -37,6 +40,11 @@ struct bench_stamp_reader {
 };
 void bench_stamp_reader_init(struct bench_stamp_reader *, uint64_t run_id);
 void bench_stamp_reader_fini(struct bench_stamp_reader *);
+/* Views the batch at position `at` of n fetched bytes.  False: there is none, or it is cut off. */
+must_check bool bench_view_batch(struct batch *, const uint8_t *set, int64_t n, int64_t at);
+/* Finds the batch's uncompressed records, which are valid until the next call.  False: corrupt. */
+must_check bool bench_unpack_records(struct bench_stamp_reader *, const struct batch *,
+				     struct str *records);
 /* Needs the whole batch.  False: this run has not written it. */
 must_check bool bench_read_stamp(struct bench_stamp_reader *, const struct batch *,
 				 int64_t *due_us);

@@ -5,13 +5,14 @@
 #include "controller/cli/client/bootstrap.h"
 #include "kafka/create_topics.h"
 #include "kafka/delete_topics.h"
+#include "kafka/init_producer_id.h"
 
 #define SHORT_TIMEOUT_MS 2000
 #define PARTITIONS_DEFAULT 6
 #define REPLICAS_DEFAULT 3
 #define RETENTION_SPARE_MS 3600000
 
-enum { CREATE_VERSION = 7, DELETE_BY_NAME_VERSION = 5 };
+enum { CREATE_VERSION = 7, DELETE_BY_NAME_VERSION = 5, INIT_PRODUCER_VERSION = 4 };
 
 int32_t bench_cluster_apply_metadata(struct bench_cluster *c, const struct metadata_response *r)
 {
@@ -34,6 +35,7 @@ int32_t bench_cluster_apply_metadata(struct bench_cluster *c, const struct metad
 void bench_cluster_fini(struct bench_cluster *c)
 {
 	mem_free(c->leaders);
+	mem_free(c->producer_ids);
 }
 
 int64_t bench_cluster_measure_free_bytes(struct bench_cluster *c)
@@ -100,16 +102,19 @@ static int32_t choose_replication_factor(const struct routes *routes)
 }
 
 /* The retention also removes the records of a run that was killed.  The short delay frees the
- * space soon after the deletion, and keeps the topic out of Weir's trash. */
+ * space soon after the deletion, and keeps the topic out of Weir's trash.  The consumers of
+ * `weir bench app` must find every record, however far they lag. */
 int bench_cluster_create_topic(struct bench_cluster *c, const struct bench_options *o)
 {
 	struct arena *mem = &c->cli->mem;
 	int64_t deadline_ms = cli_now_ms() + c->cli->timeout_ms;
-	int64_t retention_ms = o->warmup_ms + o->duration_ms + RETENTION_SPARE_MS;
+	double fill_s = o->backlog_bytes ? (double)o->backlog_bytes / o->record_bytes / o->rate : 0;
+	int64_t retention_ms =
+		(int64_t)(fill_s * 1000) + o->warmup_ms + o->duration_ms + RETENTION_SPARE_MS;
 	int32_t replicas = choose_replication_factor(cluster_get_routes(c->cli));
 	struct create_topics_request_config configs[] = {
 		{ STR("cleanup.policy"), STR("delete") },
-		{ STR("retention.bytes"), STR("268435456") },
+		{ STR("retention.bytes"), str_of(o->mode == BENCH_APP ? "-1" : "268435456") },
 		{ STR("segment.bytes"), STR("134217728") },
 		{ STR("retention.ms"), arena_printf(mem, "%lld", (long long)retention_ms) },
 		{ STR("file.delete.delay.ms"), STR("1000") },
@@ -172,6 +177,34 @@ int bench_cluster_delete_topic(struct bench_cluster *c)
 	return cli_fail_code(c->cli, code, out.responses->error_message, "%s", action);
 }
 
+int bench_cluster_init_producers(struct bench_cluster *c, int32_t n)
+{
+	static const char action[] = "get a producer id";
+	struct init_producer_id_request in = { .transaction_timeout_ms = INT32_MAX,
+					       .producer_id = -1,
+					       .producer_epoch = -1 };
+	struct init_producer_id_response out;
+	struct kafka_call call =
+		requests_make_call(API_INIT_PRODUCER_ID, INIT_PRODUCER_VERSION, &in, &out);
+
+	c->producer_ids = mem_alloc(sizeof(*c->producer_ids) * (size_t)n);
+	for (int32_t i = 0; i < n; i++) {
+		int64_t deadline_ms = cli_now_ms() + c->cli->timeout_ms;
+
+		do {
+			struct cluster_part p = send_request(c->cli, call, KERR_NONE, deadline_ms);
+
+			if (p.err)
+				return fail_request(c->cli, action, &p);
+		} while (await_retry(out.error_code, deadline_ms));
+		if (out.error_code)
+			return cli_fail_code(c->cli, out.error_code,
+					     str_of(kerr_text(out.error_code)), "%s", action);
+		c->producer_ids[i] = out.producer_id;
+	}
+	return CLI_OK;
+}
+
 /* Returns Kafka's error code. */
 static int take_partitions(struct bench_cluster *c, const struct metadata_response *r,
 			   int32_t n_wanted)
@@ -181,6 +214,7 @@ static int take_partitions(struct bench_cluster *c, const struct metadata_respon
 	if (t->error_code || t->n_partitions < 1)
 		return t->error_code ? t->error_code : KERR_LEADER_NOT_AVAILABLE;
 	c->n_partitions = n_wanted ? i32_min(n_wanted, t->n_partitions) : t->n_partitions;
+	c->topic_id = t->topic_id;
 	c->replication_factor = i32_max(1, t->partitions->n_replica_nodes);
 	c->leaders = mem_grow(c->leaders, sizeof(*c->leaders) * (size_t)c->n_partitions);
 	for (int32_t i = 0; i < c->n_partitions; i++)

@@ -17,6 +17,7 @@ static const struct version_range ranges[BENCH_APIS] = {
 	[API_LIST_OFFSETS] = { 1, 9 },
 	[API_METADATA] = { 4, 12 },
 };
+static const int16_t versions_by_id[BENCH_APIS] = { [API_PRODUCE] = 13, [API_FETCH] = 18 };
 
 struct request_header bench_conn_take_header(struct bench_conn *c, int key)
 {
@@ -40,6 +41,18 @@ void bench_conn_send(struct bench_conn *c, int key, const void *request)
 	struct request_header header = bench_conn_take_header(c, key);
 
 	send_frame(c, request_frame(c->env->bufs, &header, api_find(key)->request, request));
+}
+
+void bench_conn_send_large(struct bench_conn *c, int key, const void *request, size_t bytes)
+{
+	struct request_header header = bench_conn_take_header(c, key);
+	struct writer w;
+
+	writer_init(&w, c->env->bufs, bytes);
+	request_begin(&w, &header);
+	schema_encode(api_find(key)->request, header.api_version, request, &w);
+	send_frame(c, writer_take(&w));
+	writer_fini(&w);
 }
 
 bool bench_conn_decode(struct bench_conn *c, int key, const struct buf *frame, struct arena *mem,
@@ -106,7 +119,11 @@ bool bench_conn_prepare_send(struct bench_conn *c)
 static bool choose_versions(struct bench_conn *c, struct text *why)
 {
 	for (int key = 0; key < BENCH_APIS; key++) {
-		c->versions[key] = setup_choose_version(&c->session, key, ranges[key]);
+		struct version_range range = ranges[key];
+
+		if (c->has_topic_id && versions_by_id[key])
+			range.max = versions_by_id[key];
+		c->versions[key] = setup_choose_version(&c->session, key, range);
 		if (c->versions[key] < 0) {
 			setup_explain_no_version(key, why);
 			return false;

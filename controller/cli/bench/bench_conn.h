@@ -21,6 +21,7 @@ struct bench_conn {
 	struct cli *cli;
 	struct env *env;
 	const struct bench_conn_events *on;
+	bool has_topic_id; /* the caller's requests have it, so the latest versions may be used */
 	struct conn *conn; /* NULL: closed */
 	struct peer_addr to;
 	bool is_ready; /* stays set during a renewal */
@@ -38,6 +39,8 @@ void bench_conn_close(struct bench_conn *); /* no event follows; a closed one is
 /* Renews a session that is about to expire.  False: wait for `ready` before the next request. */
 must_check bool bench_conn_prepare_send(struct bench_conn *);
 void bench_conn_send(struct bench_conn *, int key, const void *request);
+/* The same with an estimate of the size, which saves copies. */
+void bench_conn_send_large(struct bench_conn *, int key, const void *request, size_t bytes);
 /* Returns the header of the next request, for a caller that encodes and sends it itself. */
 struct request_header bench_conn_take_header(struct bench_conn *, int key);
 /* False: the frame is not the expected response.  `out` refers to the frame and to the arena. */

@@ -140,9 +140,7 @@ static struct fetched read_batches(struct bench_run *run, struct bench_lane *lan
 	struct fetched got = { 0 };
 	struct batch b;
 
-	while (got.bytes < set->n &&
-	       batch_view(&b, set->at + got.bytes, set->n - got.bytes) == BATCH_OK &&
-	       b.size <= set->n - got.bytes && batch_last_offset(&b) < INT64_MAX) {
+	while (bench_view_batch(&b, set->at, set->n, got.bytes)) {
 		lane->offset = batch_last_offset(&b) + 1;
 		got.bytes += b.size;
 		if (b.attributes & BATCH_CONTROL)

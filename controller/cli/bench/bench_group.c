@@ -66,15 +66,8 @@ void bench_request_fail(const struct bench_request *request, int code, struct st
 	struct bench_lane *lane = request->lane;
 	struct bench_group *g = lane->stream->group;
 	struct bench_run *run = g->run;
-	bool is_new = run->options->owns_topic && !lane->has_succeeded;
 
-	/* A leader may hear of a new topic after the broker that described it. */
-	if (!is_new ||
-	    (code != KERR_NOT_LEADER_OR_FOLLOWER && code != KERR_UNKNOWN_TOPIC_OR_PARTITION))
-		bench_run_count_error(run, kerr_name(code), 1);
-	if (!kerr_retriable(code) && code != KERR_OFFSET_OUT_OF_RANGE)
-		bench_run_fail_partition(run, lane->partition, code, message);
-	run->wants_metadata = true;
+	bench_run_handle_error(run, lane->partition, code, message, lane->has_succeeded);
 	lane->backoff_end_us = env_mono_us(run->env) + (int64_t)BACKOFF_MS * 1000;
 	g->role->retry(request);
 	wake_stream(lane->stream);

@@ -9,10 +9,11 @@
 
 #define BUSY_SHARE 0.9 /* of the time running or waiting for a core: the client is the limit */
 #define REACHED_SHARE 0.99
+#define IN_FLIGHT_US 50000   /* records that were due this close to the end need no response yet */
 #define MEANINGFUL_US 990000 /* --duration 1s is enough */
 #define MEANINGFUL_REQUESTS 100
 
-static const char *const mode_names[] = { "produce", "consume", "latency" };
+static const char *const mode_names[] = { "produce", "consume", "latency", "app" };
 static const struct {
 	const char *key, *title;
 	double share;
@@ -42,19 +43,39 @@ static bool is_too_short(const struct bench_result *r)
 	return r->elapsed_us < MEANINGFUL_US || r->requests < MEANINGFUL_REQUESTS;
 }
 
+static double get_ratio(int64_t count, int64_t per)
+{
+	return (double)count / (double)i64_max(per, 1);
+}
+
+bool bench_report_is_rate_kept(const struct bench_options *o, const struct bench_result *r)
+{
+	double seconds = (double)(r->elapsed_us - o->linger_ms * 1000 - IN_FLIGHT_US) / 1e6;
+
+	return !r->unsent && r->records >= (int64_t)(REACHED_SHARE * o->rate * seconds);
+}
+
+const char *bench_report_format_count(struct cli *cli, int64_t n, const char *noun)
+{
+	return arena_printf(&cli->mem, "%lld %s%s", (long long)n, noun, n == 1 ? "" : "s").at;
+}
+
 void bench_report_show_progress(const struct bench_result *r, const char *phase, int64_t elapsed_us)
 {
+	const struct bench_histogram *h = r->latency.count ? &r->latency : &r->ack_latency;
+	const char *plural = r->errors == 1 ? "" : "s";
+
 	if (!isatty(STDERR_FILENO))
 		return;
 	if (elapsed_us == 0)
-		terminal_show_status("%s, %lld errors", phase, (long long)r->errors);
+		terminal_show_status("%s, %lld error%s", phase, (long long)r->errors, plural);
 	else
 		terminal_show_status(
-			"%s %.0fs: %.0f records/s, %.1f MB/s, p99 %.1f ms, %lld errors", phase,
+			"%s %.0fs: %.0f records/s, %.1f MB/s, p99 %.1f ms, %lld error%s", phase,
 			(double)elapsed_us / 1e6, per_second(r->records, elapsed_us),
 			per_second(r->bytes, elapsed_us) / 1e6,
-			(double)bench_histogram_get_quantile(&r->latency, 0.99) / 1e3,
-			(long long)r->errors);
+			(double)bench_histogram_get_quantile(h, 0.99) / 1e3, (long long)r->errors,
+			plural);
 }
 
 void bench_report_clear_progress(void)
@@ -85,6 +106,75 @@ static void put_latency(struct json *j, const char *key, const struct bench_hist
 	json_close(j);
 }
 
+static void put_delivery(struct json *j, const struct bench_delivery *d)
+{
+	json_object(j, "delivery");
+	json_bool(j, "ok", bench_delivery_is_ok(d));
+	json_i64(j, "acknowledged", d->acknowledged);
+	json_i64(j, "consumed", d->consumed);
+	json_i64(j, "missing", d->missing);
+	json_i64(j, "duplicated", d->duplicated);
+	json_i64(j, "unread", d->unread);
+	json_close(j);
+}
+
+static void put_backlog(struct json *j, const struct bench_options *o, const struct bench_result *r)
+{
+	if (!o->backlog_bytes) {
+		put_optional(j, "backlog", false, 0);
+		return;
+	}
+	json_object(j, "backlog");
+	json_i64(j, "bytes", o->backlog_bytes);
+	json_bool(j, "drained", r->drain_us > 0);
+	put_optional(j, "drain_seconds", r->drain_us > 0, (double)r->drain_us / 1e6);
+	put_optional(j, "drain_bytes_per_s", r->drain_us > 0,
+		     per_second(r->drain_bytes, r->drain_us));
+	json_close(j);
+}
+
+static void put_search(struct json *j, const struct bench_options *o, const struct bench_search *s)
+{
+	if (!o->p99_under_ms) {
+		put_optional(j, "search", false, 0);
+		return;
+	}
+	json_object(j, "search");
+	json_i64(j, "p99_under_us", o->p99_under_ms * 1000);
+	put_optional(j, "records_per_s", s->highest_passed > 0, (double)s->highest_passed);
+	json_bool(j, "complete", s->is_complete);
+	json_array(j, "steps");
+	for (const struct bench_step *step = s->steps; step < s->steps + s->n_steps; step++) {
+		json_object(j, NULL);
+		json_i64(j, "target_records_per_s", step->rate);
+		json_f64(j, "records_per_s", step->achieved_rate);
+		json_i64(j, "p50_us", step->p50_us);
+		json_i64(j, "p99_us", step->p99_us);
+		json_bool(j, "passed", step->has_passed);
+		json_close(j);
+	}
+	json_close(j);
+	json_close(j);
+}
+
+static void put_app(struct json *j, const struct bench_options *o, const struct bench_result *r)
+{
+	json_i64(j, "producers", o->producers);
+	json_i64(j, "consumers", o->consumers);
+	json_i64(j, "subscriptions", o->subscriptions);
+	json_i64(j, "linger_ms", o->linger_ms);
+	json_str(j, "compression", str_of(codec_name((int)o->codec)));
+	json_bool(j, "rate_kept", bench_report_is_rate_kept(o, r));
+	json_i64(j, "batches", r->batches);
+	json_f64(j, "records_per_batch", get_ratio(r->records, r->batches));
+	json_f64(j, "records_per_request", get_ratio(r->records, r->requests));
+	json_i64(j, "fetches", r->fetches);
+	json_f64(j, "consumed_records_per_s", per_second(r->consumed, r->elapsed_us));
+	put_delivery(j, &r->delivery);
+	put_backlog(j, o, r);
+	put_search(j, o, &r->search);
+}
+
 static void print_json(const struct bench_cluster *c, const struct bench_options *o,
 		       const struct bench_result *r)
 {
@@ -93,7 +183,7 @@ static void print_json(const struct bench_cluster *c, const struct bench_options
 	struct json j = { 0 };
 
 	json_object(&j, NULL);
-	json_str(&j, "kind", STR("Benchmark"));
+	json_str(&j, "kind", str_of(o->mode == BENCH_APP ? "AppBenchmark" : "Benchmark"));
 	json_i64(&j, "version", 1);
 	json_str(&j, "mode", str_of(mode_names[o->mode]));
 	json_str(&j, "topic", str_of(c->topic));
@@ -133,6 +223,8 @@ static void print_json(const struct bench_cluster *c, const struct bench_options
 	json_f64(&j, "client_cpu_share", get_share(r, r->cpu_us));
 	json_f64(&j, "client_cpu_wait_share", get_share(r, r->cpu_wait_us));
 	json_bool(&j, "client_limited", is_client_limited(r));
+	if (o->mode == BENCH_APP)
+		put_app(&j, o, r);
 	json_close(&j);
 	json_end(&j);
 }
@@ -150,6 +242,59 @@ static void print_latency(const char *title, const struct bench_histogram *h)
 	putchar('\n');
 }
 
+void bench_report_print_step(struct cli *cli, const struct bench_step *step)
+{
+	if (!out_is_for_people(cli))
+		return;
+	bench_report_clear_progress();
+	printf("%-13s%lld records/s %s: achieved %.0f, p50 %.2f ms, p99 %.2f ms\n", "Step",
+	       (long long)step->rate, step->has_passed ? "passed" : "failed", step->achieved_rate,
+	       (double)step->p50_us / 1e3, (double)step->p99_us / 1e3);
+	fflush(stdout);
+}
+
+static void print_app_load(struct cli *cli, const struct bench_options *o)
+{
+	printf(": values of %d B, linger %lld ms, compression %s, acks=%s\n", o->record_bytes,
+	       (long long)o->linger_ms, codec_name((int)o->codec), o->acks < 0 ? "all" : "1");
+	printf("%-13s%s", "Clients",
+	       bench_report_format_count(cli, o->producers,
+					 o->acks < 0 ? "idempotent producer" : "producer"));
+	if (o->subscriptions)
+		printf(", %s of %s",
+		       bench_report_format_count(cli, o->subscriptions, "subscription"),
+		       bench_report_format_count(cli, o->consumers, "consumer"));
+	putchar('\n');
+}
+
+static void print_app_result(struct cli *cli, const struct bench_options *o,
+			     const struct bench_result *r)
+{
+	const struct bench_delivery *d = &r->delivery;
+
+	printf("%-13s%.1f records per batch, %.1f per request\n", "Batching",
+	       get_ratio(r->records, r->batches), get_ratio(r->records, r->requests));
+	printf("%-13s%s acknowledged", "Delivery",
+	       bench_report_format_count(cli, d->acknowledged, "record"));
+	if (!bench_delivery_is_ok(d))
+		printf("; FAILED: %lld missing, %lld duplicated, %lld unread\n",
+		       (long long)d->missing, (long long)d->duplicated, (long long)d->unread);
+	else
+		puts(o->subscriptions ? " and read once by each subscription"
+				      : "; not checked without consumers");
+	if (r->drain_us)
+		printf("%-13s%s: the consumers caught up in %.2f s, at %.1f MB/s\n", "Backlog",
+		       text_of_bytes(cli, o->backlog_bytes), (double)r->drain_us / 1e6,
+		       per_second(r->drain_bytes, r->drain_us) / 1e6);
+	else if (o->backlog_bytes)
+		printf("%-13s%s: the consumers had not caught up when the load ended\n", "Backlog",
+		       text_of_bytes(cli, o->backlog_bytes));
+	if (r->search.highest_passed)
+		printf("%-13s%s%lld records/s with p99 under %lld ms\n", "Highest rate",
+		       r->search.is_complete ? "" : "at least ",
+		       (long long)r->search.highest_passed, (long long)o->p99_under_ms);
+}
+
 static void print_load(const struct bench_cluster *c, const struct bench_options *o,
 		       const struct bench_result *r)
 {
@@ -159,6 +304,10 @@ static void print_load(const struct bench_cluster *c, const struct bench_options
 		printf("%-13s%s at %.0f records/s", "Load", mode_names[o->mode], o->rate);
 	else
 		printf("%-13s%s flat out", "Load", mode_names[o->mode]);
+	if (o->mode == BENCH_APP) {
+		print_app_load(c->cli, o);
+		return;
+	}
 	printf(": connections %d, ", r->connections);
 	if (o->mode == BENCH_CONSUME)
 		printf("fetches of up to %d B\n", o->batch_bytes);
@@ -173,12 +322,18 @@ static void print_load(const struct bench_cluster *c, const struct bench_options
 static void print_notes(const struct bench_cluster *c, const struct bench_options *o,
 			const struct bench_result *r)
 {
-	puts(o->rate > 0 ? "\nLatency counts from the time at which a request was due, so stalls "
-			   "count in full."
-			 : "\nFlat out, latency counts from the send: it mostly shows the queue of "
-			   "requests in\n"
-			   "flight, and a stall delays only those. Use --rate for the latency at a "
-			   "given load.");
+	if (o->mode == BENCH_APP)
+		puts("\nLatency counts from the time at which a record was due, linger included.");
+	else
+		puts(o->rate > 0 ? "\nLatency counts from the time at which a request was due, so "
+				   "stalls "
+				   "count in full."
+				 : "\nFlat out, latency counts from the send: it mostly shows the "
+				   "queue of "
+				   "requests in\n"
+				   "flight, and a stall delays only those. Use --rate for the "
+				   "latency at a "
+				   "given load.");
 	if (o->acks == 0)
 		puts("With acks=0 a batch counts as written when it is sent; it may still be "
 		     "lost.");
@@ -192,13 +347,19 @@ static void print_notes(const struct bench_cluster *c, const struct bench_option
 		       MEANINGFUL_REQUESTS);
 	if (!r->has_warmed_up)
 		puts("These figures are from the warm-up.");
-	if ((double)r->requests < REACHED_SHARE * (double)(r->requests + r->unsent))
+	if (o->mode == BENCH_APP && !bench_report_is_rate_kept(o, r))
+		printf("The rate was not kept: %.0f of %.0f records/s, with %s never sent.\n",
+		       per_second(r->records, r->elapsed_us), o->rate,
+		       bench_report_format_count(c->cli, r->unsent, "record"));
+	if (o->mode != BENCH_APP &&
+	    (double)r->requests < REACHED_SHARE * (double)(r->requests + r->unsent))
 		printf("The rate was not reached: %lld requests were due and never sent. They "
 		       "count\n"
 		       "with the time that they had waited at the end.\n",
 		       (long long)r->unsent);
 	if (r->throttled)
-		printf("A quota throttled %lld responses.\n", (long long)r->throttled);
+		printf("A quota throttled %s.\n",
+		       bench_report_format_count(c->cli, r->throttled, "response"));
 	if (is_client_limited(r) && !is_too_short(r))
 		puts("The client was the limit: it was hardly ever idle, so the cluster may be "
 		     "faster.\n"
@@ -219,9 +380,13 @@ void bench_report_print(const struct bench_cluster *c, const struct bench_option
 	else
 		printf("%.0f records/s, %.1f MB/s", per_second(r->records, r->elapsed_us),
 		       per_second(r->bytes, r->elapsed_us) / 1e6);
-	printf(" (%lld records in %.2f s)\n", (long long)r->records, (double)r->elapsed_us / 1e6);
-	print_latency(o->mode == BENCH_LATENCY ? "End to end" : "Latency", &r->latency);
+	printf(" (%s in %.2f s)\n", bench_report_format_count(c->cli, r->records, "record"),
+	       (double)r->elapsed_us / 1e6);
+	print_latency(o->mode == BENCH_LATENCY || o->mode == BENCH_APP ? "End to end" : "Latency",
+		      &r->latency);
 	print_latency("Acknowledged", &r->ack_latency);
+	if (o->mode == BENCH_APP)
+		print_app_result(c->cli, o, r);
 	printf("%-13s%lld", "Errors", (long long)r->errors);
 	for (int i = 0; i < r->n_error_kinds; i++)
 		printf("%s%s %lld", i ? ", " : ": ", r->error_kinds[i].name,

@@ -1,4 +1,4 @@
-/* cmd_bench.c - weir bench produce, consume and latency. */
+/* cmd_bench.c - weir bench produce, consume, latency and app. */
 #include "controller/cli/commands.h"
 
 #include "common/net/loop.h"
@@ -21,7 +21,10 @@
 #define LINGER_S 0.005 /* the Java producer's default */
 #define LATENCY_RATE 1000
 #define LATENCY_COPIES_BYTES_MAX (INT64_C(1) << 30)
-#define RATE_MAX 1e9
+#define APP_RATE 10000
+#define APP_CLIENTS 4
+#define APP_PAIRS_MAX 4000000 /* of a producer and a partition, in all subscriptions */
+#define BACKLOG_BYTES_MAX INT64_C(1000000000000000)
 #define RUN_MS_MAX (INT64_C(7) * 86400000)
 #define TOPIC_NAME_MAX 249
 #define FREE_SPACE_PARTS 4 /* a run may fill one of them */
@@ -30,14 +33,20 @@
 /* ---- flags ----------------------------------------------------------------------------------- */
 
 /* These leave *out as it is if the flag is absent.  False: an error was printed. */
-static bool read_count(struct cli *cli, const char *name, int32_t max, int32_t *out)
+static bool read_number(struct cli *cli, const char *name, int32_t min, int32_t max, int32_t *out)
 {
 	const char *text = cli_flag(cli, name);
 
-	if (!text || (!parse_i32(str_of(text), out) && *out >= 1 && *out <= max))
+	if (!text || (!parse_i32(str_of(text), out) && *out >= min && *out <= max))
 		return true;
-	cli_fail(cli, CLI_USAGE, "--%s %s: expected a whole number from 1 to %d", name, text, max);
+	cli_fail(cli, CLI_USAGE, "--%s %s: expected a whole number from %d to %d", name, text, min,
+		 max);
 	return false;
+}
+
+static bool read_count(struct cli *cli, const char *name, int32_t max, int32_t *out)
+{
+	return read_number(cli, name, 1, max, out);
 }
 
 static bool parse_size(const char *text, int64_t *out)
@@ -78,7 +87,7 @@ static bool read_rate(struct cli *cli, struct bench_options *o)
 
 	if (!text)
 		return true;
-	if (strcmp(text, "max") == 0) {
+	if (strcmp(text, "max") == 0 && o->mode != BENCH_APP) {
 		o->rate = 0;
 		return true;
 	}
@@ -88,35 +97,100 @@ static bool read_rate(struct cli *cli, struct bench_options *o)
 		o->rate = knows_size && strpbrk(text, "Bb") && cli_rate(text, &n)
 				  ? (double)n / o->record_bytes
 				  : 0;
-	if (o->rate > 0 && o->rate <= RATE_MAX)
+	if (o->rate > 0 && o->rate <= BENCH_RATE_MAX)
 		return true;
 	cli_fail(cli, CLI_USAGE,
-		 "--rate %s: expected records per second such as 10000, max, or bytes such as "
+		 "--rate %s: expected records per second such as 10000, %sor bytes such as "
 		 "50MB/s%s",
-		 text, knows_size ? "" : " with --record-size");
+		 text, o->mode == BENCH_APP ? "" : "max, ",
+		 knows_size ? "" : " with --record-size");
 	return false;
 }
 
-static bool read_acks(struct cli *cli, int16_t *acks)
+static bool read_acks(struct cli *cli, bool allows_none, int16_t *acks)
 {
 	const char *text = cli_flag(cli, "acks");
 
 	if (!text || str_same(str_of(text), STR("all")) || strcmp(text, "-1") == 0)
 		return true;
 	*acks = strcmp(text, "1") == 0;
-	if (*acks || strcmp(text, "0") == 0)
+	if (*acks || (allows_none && strcmp(text, "0") == 0))
 		return true;
-	cli_fail(cli, CLI_USAGE, "--acks %s: expected all, 1 or 0", text);
+	cli_fail(cli, CLI_USAGE, "--acks %s: expected %s", text,
+		 allows_none ? "all, 1 or 0" : "all or 1");
 	return false;
+}
+
+static bool read_codec(struct cli *cli, enum codec *out)
+{
+	const char *text = cli_flag(cli, "compression");
+
+	if (!text)
+		return true;
+	for (int codec = 0; codec < CODECS; codec++) {
+		*out = (enum codec)codec;
+		if (strcmp(text, codec_name(codec)) == 0)
+			return true;
+	}
+	cli_fail(cli, CLI_USAGE, "--compression %s: expected none, gzip, snappy, lz4 or zstd",
+		 text);
+	return false;
+}
+
+/* Checks what may depend on the cluster: once before the topic is created, and once after. */
+static int check_app_limits(struct cli *cli, const struct bench_options *o, int32_t n_partitions)
+{
+	if ((int64_t)o->producers * n_partitions * i32_max(1, o->subscriptions) > APP_PAIRS_MAX)
+		return cli_fail(
+			cli, CLI_USAGE,
+			"--producers times --partitions times --subscriptions may be at most %d",
+			APP_PAIRS_MAX);
+	if (o->max_bytes && o->backlog_bytes >= o->max_bytes)
+		return cli_fail(cli, CLI_USAGE,
+				"--backlog %s: the run may write only %s; raise --max-bytes",
+				cli_flag(cli, "backlog"), text_of_bytes(cli, o->max_bytes));
+	return CLI_OK;
+}
+
+static int read_app_options(struct cli *cli, struct bench_options *o)
+{
+	const char *backlog = cli_flag(cli, "backlog");
+
+	o->producers = o->consumers = APP_CLIENTS;
+	o->subscriptions = 1;
+	o->linger_ms = 1;
+	if (o->rate <= 0)
+		o->rate = APP_RATE;
+	if (!o->batch_bytes)
+		o->batch_bytes = BENCH_BATCH_BYTES;
+	if (o->owns_topic && !o->partitions)
+		o->partitions = BENCH_APP_PARTITIONS;
+	if (!read_count(cli, "producers", 10000, &o->producers) ||
+	    !read_count(cli, "consumers", 1000, &o->consumers) ||
+	    !read_number(cli, "subscriptions", 0, 100, &o->subscriptions) ||
+	    !read_time(cli, "linger", 0, &o->linger_ms) || !read_codec(cli, &o->codec) ||
+	    (cli_flag(cli, "p99-under") && !read_time(cli, "p99-under", 1, &o->p99_under_ms)))
+		return CLI_USAGE;
+	if (backlog && (!parse_size(backlog, &o->backlog_bytes) || o->backlog_bytes < 1 ||
+			o->backlog_bytes > BACKLOG_BYTES_MAX))
+		return cli_fail(cli, CLI_USAGE, "--backlog %s: expected a size such as 1GB",
+				backlog);
+	if (backlog && (o->p99_under_ms || !o->subscriptions))
+		return cli_fail(cli, CLI_USAGE, "--backlog cannot be combined with %s",
+				o->p99_under_ms ? "--p99-under" : "--subscriptions 0");
+	if (o->p99_under_ms) /* the search uses whole rates */
+		o->rate = (double)i64_max(1, (int64_t)o->rate);
+	return check_app_limits(cli, o, o->partitions);
 }
 
 static int read_options(struct cli *cli, struct bench_options *o)
 {
 	const char *max_bytes = cli_flag(cli, "max-bytes");
-	int32_t record_min = o->mode == BENCH_LATENCY ? BENCH_STAMP_BYTES : 1;
+	bool is_app = o->mode == BENCH_APP;
+	int32_t record_min = o->mode == BENCH_LATENCY || is_app ? BENCH_STAMP_BYTES : 1;
 
 	if (!read_count(cli, "connections", 10000, &o->connections) ||
-	    !read_count(cli, "in-flight", 4096, &o->in_flight) ||
+	    !read_count(cli, "in-flight", is_app ? BENCH_APP_IN_FLIGHT_MAX : 4096, &o->in_flight) ||
 	    !read_count(cli, "partitions", 100000, &o->partitions) ||
 	    !read_count(cli, "replication-factor", INT16_MAX, &o->replication_factor) ||
 	    !read_size(cli, "record-size", record_min, &o->record_bytes) ||
@@ -124,7 +198,7 @@ static int read_options(struct cli *cli, struct bench_options *o)
 		       &o->batch_bytes) ||
 	    !read_time(cli, "duration", 1, &o->duration_ms) ||
 	    !read_time(cli, "warmup", 0, &o->warmup_ms) || !read_rate(cli, o) ||
-	    !read_acks(cli, &o->acks))
+	    !read_acks(cli, !is_app, &o->acks))
 		return CLI_USAGE;
 	if (max_bytes && (!parse_size(max_bytes, &o->max_bytes) || o->max_bytes < 1))
 		return cli_fail(cli, CLI_USAGE, "--max-bytes %s: expected a size such as 20GB",
@@ -144,7 +218,7 @@ static int read_options(struct cli *cli, struct bench_options *o)
 		return cli_fail(cli, CLI_USAGE,
 				"the batches in flight would need more than 1GiB of memory: lower "
 				"--batch-size, --record-size, --in-flight or --connections");
-	return CLI_OK;
+	return is_app ? read_app_options(cli, o) : CLI_OK;
 }
 
 /* At a low rate, full batches would be rare bursts. */
@@ -198,9 +272,18 @@ static int open_named_topic(struct bench_cluster *c, const struct bench_options 
 	return confirm(c->cli, "write random records to topic", c->topic, NULL);
 }
 
+static int prepare_app(struct bench_cluster *c, struct bench_options *o)
+{
+	int code = check_app_limits(c->cli, o, c->n_partitions);
+
+	o->consumers = i32_min(o->consumers, c->n_partitions);
+	return code || o->acks > 0 ? code : bench_cluster_init_producers(c, o->producers);
+}
+
 static int report_result(const struct bench_run *run)
 {
 	const struct bench_result *r = run->result;
+	bool is_app = run->options->mode == BENCH_APP;
 
 	if (r->has_started && (r->total_bytes || !run->exit_code))
 		bench_report_print(run->cluster, run->options, r);
@@ -209,12 +292,23 @@ static int report_result(const struct bench_run *run)
 		return run->exit_code;
 	if (!r->has_started)
 		return cli_fail(run->cli, CLI_FAILED, "interrupted before the load began");
+	if (!bench_delivery_is_ok(&r->delivery))
+		return cli_fail(run->cli, CLI_FAILED,
+				"not every acknowledged record was read once: %lld missing, "
+				"%lld duplicated, %lld unread",
+				(long long)r->delivery.missing, (long long)r->delivery.duplicated,
+				(long long)r->delivery.unread);
 	if (r->unfinished)
 		return cli_fail(run->cli, CLI_FAILED,
-				"%lld requests had not succeeded when the run ended; the latencies "
+				"%s had not succeeded when the run ended; the latencies "
 				"are lower bounds",
-				(long long)r->unfinished);
-	if (r->latency.count == 0)
+				bench_report_format_count(run->cli, r->unfinished,
+							  is_app ? "record" : "request"));
+	if (run->options->p99_under_ms && !r->search.highest_passed)
+		return cli_fail(run->cli, CLI_FAILED, "the search %s a rate with p99 under %lld ms",
+				r->search.is_complete ? "did not find" : "ended before it found",
+				(long long)run->options->p99_under_ms);
+	if ((is_app ? r->ack_latency.count : r->latency.count) == 0)
 		return cli_fail(run->cli, CLI_FAILED, "nothing was measured: %s",
 				run->options->mode == BENCH_CONSUME && !r->total_bytes
 					? "the topic returned no records"
@@ -252,6 +346,8 @@ static int run_benchmark(struct bench_run *run, struct bench_options *o)
 		signal(SIGHUP, SIG_IGN);
 	run->env = loops_env(loops, 0);
 	code = o->owns_topic ? create_topic(run->cluster, o, run->env) : CLI_OK;
+	if (!code && o->mode == BENCH_APP)
+		code = prepare_app(run->cluster, o);
 	if (!code) {
 		if (!o->batch_bytes)
 			o->batch_bytes = choose_batch_bytes(o, run->cluster->n_partitions);
@@ -313,19 +409,27 @@ static int cmd_bench_latency(struct cli *cli)
 	return run_mode(cli, BENCH_LATENCY);
 }
 
+static int cmd_bench_app(struct cli *cli)
+{
+	return run_mode(cli, BENCH_APP);
+}
+
 #define FLAG_RATE(fallback)                                                                        \
 	{ "rate", 0, "RATE", "records per second, 50MB/s, or max (default: " fallback ")" }
-#define FLAGS_RUN                                                                                  \
+#define FLAGS_TIME                                                                                 \
 	{ "duration", 0, "TIME", "how long to measure (default: 10s)" },                           \
-		{ "warmup", 0, "TIME", "how long to run before measuring (default: 2s)" },         \
-		{ "connections", 0, "N", "in all, and at least one per leader (default: 6)" },     \
-		{ "partitions", 'p', "N",                                                          \
-		  "of the temporary topic (default: 6); of TOPIC, use the first N" },              \
+		{ "warmup", 0, "TIME", "how long to run before measuring (default: 2s)" }
+#define FLAGS_TOPIC(partitions)                                                                    \
+	{ "partitions", 'p', "N",                                                                  \
+	  "of the temporary topic (default: " partitions "); of TOPIC, use the first N" },         \
 		{ "replication-factor", 'r', "N",                                                  \
 		  "of the temporary topic (default: 3, or all brokers)" },                         \
 		{ "record-size", 0, "SIZE", "the size of each value (default: 1KiB)" },            \
 		{ "max-bytes", 0, "SIZE",                                                          \
 		  "stop writing after this much (default: by free space; TOPIC: never)" }
+#define FLAGS_RUN                                                                                  \
+	FLAGS_TIME, { "connections", 0, "N", "in all, and at least one per leader (default: 6)" }, \
+		FLAGS_TOPIC("6")
 #define FLAGS_WRITE                                                                                \
 	{ "batch-size", 0, "SIZE",                                                                 \
 	  "the size of a batch (default: 64KiB; at a rate, 5ms of records)" },                     \
@@ -356,5 +460,34 @@ const struct cmd bench_commands[] = {
 	  "weir bench latency\nweir bench latency --rate 20000 --record-size 200",
 	  .json = BENCH_JSON, .complete = COMPLETE_TOPICS, .run = cmd_bench_latency,
 	  .flags = { FLAG_RATE("1000"), FLAGS_RUN, FLAGS_WRITE } },
+	{ "bench app", "[TOPIC]", 0, 1, "measure a load like that of applications",
+	  "Idempotent producers send keyed records to many partitions at a fixed rate, while\n"
+	  "consumers follow. Latency counts from the time at which a record was due. The command\n"
+	  "fails unless each subscription reads every acknowledged record once. Without TOPIC it\n"
+	  "creates a topic and deletes it afterwards; writing to TOPIC needs confirmation.",
+	  "weir bench app --rate 20000\nweir bench app --producers 100 --p99-under 100ms\n"
+	  "weir bench app --backlog 1GB --rate 50MB/s --duration 1m",
+	  .json = BENCH_APP_JSON, .complete = COMPLETE_TOPICS, .run = cmd_bench_app,
+	  .flags = { { "rate", 0, "RATE", "records per second in all, or 50MB/s (default: 10000)" },
+		     FLAGS_TIME,
+		     FLAGS_TOPIC("100"),
+		     { "producers", 0, "N", "each connects to every leader (default: 4)" },
+		     { "consumers", 0, "N",
+		       "of a subscription; they divide the partitions (default: 4)" },
+		     { "subscriptions", 0, "N",
+		       "sets of consumers that each read everything (default: 1)" },
+		     { "linger", 0, "TIME",
+		       "how long a batch waits for more records (default: 1ms)" },
+		     { "compression", 0, "CODEC",
+		       "none, gzip, snappy, lz4 or zstd (default: none)" },
+		     { "batch-size", 0, "SIZE",
+		       "the limit of a batch before compression (default: 64KiB)" },
+		     { "in-flight", 0, "N", "requests in flight on each connection (default: 5)" },
+		     { "acks", 0, "all|1",
+		       "with 1 the producers are not idempotent (default: all)" },
+		     { "p99-under", 0, "TIME",
+		       "search for the highest rate with an end-to-end p99 below this" },
+		     { "backlog", 0, "SIZE", "start the consumers after this much was written" },
+		     FLAG_YES } },
 	{ 0 },
 };
