@@ -142,6 +142,7 @@ const char *flag_example(const struct flag *f)
 		{ "WHAT", "topic" },
 		{ "WHEN", "always" },
 		{ "all|1|0", "all" },
+		{ "all|1", "all" },
 		{ "earliest|latest|OFFSET|TIME", "earliest" },
 		{ "accept|release|reject", "release" },
 		{ "read_committed|read_uncommitted", "read_uncommitted" },

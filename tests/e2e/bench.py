@@ -108,6 +108,37 @@ def every_mode_reports_and_leaves_no_topic():
 
 
 @test
+def app_delivers_searches_and_fails_for_unread_records() -> None:
+    documented = re.search(r"`(AppBenchmark\{.*\})`", subprocess.check_output([WEIR, "reference"], text=True))[1]
+    with Cluster(brokers=1, controller_conf=NEVER_FENCED) as c:
+        c.weir("topics", "create", "t", "-p", "3")
+        app = ("app", "t", "--yes")
+        written = 0
+        for flags in ("--subscriptions 2 --compression lz4", "--backlog 50kB --linger 0", "--subscriptions 0 --acks 1"):
+            got = summarize(c, *app, *flags.split(), "--max-bytes", "300kB", *ENDLESS)
+            shape.check(got, documented)
+            written += got["total_records"]
+            expect_eq(got["delivery"]["consumed"], got["total_records"] * got["subscriptions"], f"records read with {flags}")
+        expect_eq(sum(read_ends(c, "t")), written, "records in the topic")
+
+        # The linger alone exceeds the limit, so every step fails.
+        got = json.loads(bench(c, *app, "--rate", "4", "--p99-under", "1ms", "--linger", "2ms", "--duration", "10ms",
+                               "--warmup", "0", "-o", "json", code=1).stdout)
+        shape.check(got, documented)
+        expect_eq([step["target_records_per_s"] for step in got["search"]["steps"]], [4, 2, 1], "the rates")
+        bench(c, "app", "missing", "--yes", code=7)
+        expect("--record-size" in bench(c, *app, "--record-size", "2MB", "--rate", "1", *ENDLESS, code=1).stderr, "the hint")
+
+        with running(c, *app, "--backlog", "1GB", "-o", "json", *GENTLE) as process:
+            for _ in range(5):    # a producer's second batch proves that its first was acknowledged
+                wait_for_records(c, "t", 1)
+            c.kill(1)
+            process.terminate()    # the second signal ends the wait for responses
+            delivery = json.loads(interrupt(process, codes=(1,)))["delivery"]
+        expect(not delivery["ok"] and delivery["unread"] == delivery["acknowledged"], delivery)
+
+
+@test
 def a_named_topic_needs_confirmation_and_gets_what_is_reported():
     with Cluster(brokers=1, controller_conf=NEVER_FENCED) as c:
         c.weir("topics", "create", "t", "-p", "3")
@@ -158,10 +189,13 @@ def it_follows_killed_and_paused_leaders():
     with Cluster() as c:
         c.weir("topics", "create", "t", "--replicas", "1,2,3")
         c.weir("topics", "create", "shared", "-p", "6", "-r", "3")
+        c.weir("topics", "create", "keyed", "-p", "3", "-r", "3")
         with (running(c, "produce", "t", "--yes", "-o", "json", "--timeout", "1h", *GENTLE) as produce,
+              running(c, "app", "keyed", "--yes", "-o", "json", *GENTLE) as app,
               running(c, "latency", "shared", "--yes", "--connections", "3", "-o", "json", *GENTLE) as latency):
             wait_for_records(c, "t", 5)
             wait_for_records(c, "shared", 5)
+            wait_for_records(c, "keyed", 5)
             killed = c.wait_leader("t")
             c.kill(killed)
             c.wait_leader("t", other_than=killed, seconds=60)
@@ -177,6 +211,8 @@ def it_follows_killed_and_paused_leaders():
                 c.wait_leader("t", other_than=paused, seconds=60)
                 wait_for_records(c, "t", 40)    # the request timeout of an hour cannot have done this
                 runs.append(json.loads(interrupt(produce)))
+                wait_for_records(c, "keyed", 5)
+                runs.append(json.loads(interrupt(app)))    # exit code 0: nothing was lost or duplicated
             finally:
                 c.resume(paused)
         for got in runs:
@@ -215,6 +251,8 @@ def it_uses_tls_and_sasl_and_reports_refusals():
     with Secure(brokers=1) as c:
         got = summarize(c, "latency", "--connections", "2", "-p", "2", "--max-bytes", "50kB", *ENDLESS)
         expect(got["total_bytes"] > 0, got)
+        got = summarize(c, "app", "--producers", "1", "-p", "1", "--max-bytes", "50kB", *ENDLESS)
+        expect(got["delivery"]["consumed"] > 0, got)
         c.weir("topics", "create", "t", "-p", "1")
         c.add_user("reader", "a long password")
         c.weir("acls", "allow", "reader", "read", "topics/t")
@@ -240,7 +278,11 @@ def bad_flags_are_refused_before_connecting():
         for words in ("produce --rate 0", "produce --rate fast", "produce --rate 5Mb/s", "consume t --rate 5MB/s",
                       "produce --connections 0", "produce --in-flight 5000", "produce --record-size 1GB",
                       "produce --acks 2", "produce --duration 0", "produce --max-bytes 0", "produce t -r 2",
-                      "latency --record-size 15", "latency --batch-size 64MiB", "produce -o csv"):
+                      "latency --record-size 15", "latency --batch-size 64MiB", "produce -o csv",
+                      "app --rate max", "app --acks 0", "app --in-flight 6", "app --record-size 15", "app --producers 0",
+                      "app --compression zip", "app --p99-under 0", "app --backlog 0", "app --backlog 1GB --p99-under 1s",
+                      "app --backlog 1GB --subscriptions 0", "app --backlog 1GB --max-bytes 1MB",
+                      "app --producers 10000 -p 1000"):
             done = subprocess.run([WEIR, "bench", *words.split(), "-b", f"127.0.0.1:{closed.getsockname()[1]}"],
                                   capture_output=True, text=True, check=False)
             expect_eq(done.returncode, 2, f"exit code of {words} ({done.stderr})")

@@ -101,7 +101,7 @@ ELSEWHERE = {"profile show", "quorum recover", "storage adopt", "partitions reso
              "node token list", "node leave", "node reset",    # node_setup.py
              "cluster restart",    # cluster_restart.py
              "backup prune", "topics redrive",    # backup_history.py, redrive.py
-             "chaos run", "chaos check", "bench produce", "bench consume", "bench latency",    # chaos_run.py, bench.py
+             "chaos run", "chaos check", "bench produce", "bench consume", "bench latency", "bench app",    # chaos_run.py, bench.py
              *(f"mirror {verb}" for verb in ("list", "describe", "create", "alter", "pause", "resume", "verify", "promote",
                                              "failover", "reverse", "can-stop-source", "delete")),    # cli_mirror.py has a second cluster
              *(f"balancer {verb}" for verb in ("status", "plan", "apply", "pause", "resume", "cancel")),    # cli_balancer.py

@@ -8,8 +8,8 @@
 #define BUFFER_BYTES (64 << 20) /* of all producers together */
 #define BUFFER_RECORDS_MAX (256 << 10)
 #define CREATE_DELAY_US 1000 /* at most, so that a full batch does not wait for a long linger */
-#define HEAD_BYTES 512       /* of a request, and */
-#define PARTITION_BYTES 16   /* of each of its entries */
+#define HEAD_BYTES 512       /* a request without its partitions, at most */
+#define PARTITION_BYTES 16   /* a partition without its batch, at most */
 
 struct app_batch {
 	struct list node, request_node;
@@ -76,10 +76,9 @@ static void offer_queue(struct app_producers *p, struct app_queue *q)
 
 static void add_record(struct app_producers *p, struct app_queue *q, int64_t due_us)
 {
-	struct app_batch *b =
-		q->unsent ? CONTAINER_OF(q->batches.prev, struct app_batch, node) : NULL;
+	struct app_batch *b = CONTAINER_OF(q->batches.prev, struct app_batch, node);
 
-	if (!b || b->is_closed) {
+	if (list_empty(&q->batches) || b->is_closed) {
 		b = mem_alloc(sizeof(*b));
 		*b = (struct app_batch){ .queue = q, .first_number = q->next_number };
 		list_push_back(&q->batches, &b->node);
@@ -148,6 +147,7 @@ static int32_t take_batches(struct app_producers *p, struct producer_link *link,
 		struct app_queue *q = CONTAINER_OF(link->sendable.next, struct app_queue, node);
 		struct app_batch *b = q->unsent;
 
+		ASSERT(b);
 		spec.partition = q->partition;
 		spec.first_number = b->first_number;
 		spec.n_records = b->n_records;

@@ -235,7 +235,10 @@ void bench_run_handle_error(struct bench_run *run, int32_t partition, int code, 
 
 void bench_run_interrupt(struct bench_run *run)
 {
-	if (run->phase != BENCH_DONE)
+	if (run->phase == BENCH_DRAIN && run->options->p99_under_ms &&
+	    run->result->end == BENCH_END_DURATION) /* between two steps */
+		run->result->end = BENCH_END_SIGNAL;
+	else if (run->phase != BENCH_DONE)
 		bench_run_end_load(run, BENCH_END_SIGNAL);
 }
 

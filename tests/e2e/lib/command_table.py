@@ -108,7 +108,7 @@ NO_CLUSTER = {
 
 SOURCE = "--source-config client.properties"
 BENCH = "--rate 50 --duration {long_bench} --warmup 0 --connections 2"
-BENCH_RESULT = r"\([1-9]\d* records in .* Errors (0|\d+:( (NOT_LEADER_OR_FOLLOWER|LEADER_CHANGED) \d+,?)+; leader changes)"
+BENCH_RESULT = r"\([1-9]\d* records? in .* Errors (0|\d+:( (NOT_LEADER_OR_FOLLOWER|LEADER_CHANGED) \d+,?)+; leader changes)"
 ALL_RECORDS = [rf"\br{partition}-{i}\b" for partition, count in enumerate((7, 11)) for i in range(count)]
 
 # These may run at the same time, in any order.  The slow ones are first.
@@ -118,6 +118,8 @@ INDEPENDENT = [
     Row(f"bench produce bench-produce {BENCH} --yes", BENCH_RESULT),
     Row(f"bench consume t {BENCH}", BENCH_RESULT),
     Row(f"bench latency bench-latency {BENCH} --yes", BENCH_RESULT),
+    Row("bench app bench-app --rate 50 --duration {long_bench} --warmup 0 --producers 1 --consumers 1 --yes",
+        BENCH_RESULT, "read once by each subscription"),
     Row("topics produce fed -p 1", feed=("first", "second"), effect=("topics consume fed", "^first second$")),
     Row("topics consume followed --follow", "late", event=append_to("followed")),
     Row("topics consume joined --follow -g follower", "late", event=append_to("joined")),
@@ -312,8 +314,8 @@ SEQUENTIAL = [
 MIRRORS = ("shown", "altered", "paused", "resumed", "promoted", "failed", "reversed", "removed", "retired")
 TRASH = ("undeleted", "listed", "lost", "junk")
 FILLED = ("t", "trimmed", "table", *TRASH)
-EMPTY = ("bench-produce", "bench-latency", "fed", "followed", "joined", "queue", "watched", "swapped", "grown",
-         "doomed", "letters", "redriven", "open", "tuned", "k-grown", "k-doomed", "k-moved")
+EMPTY = ("bench-app", "bench-produce", "bench-latency", "fed", "followed", "joined", "queue", "watched", "swapped",
+         "grown", "doomed", "letters", "redriven", "open", "tuned", "k-grown", "k-doomed", "k-moved")
 GROUPS = ("g1", "g2", "reset", "cleared", "dropped", "k-reset", "k-cleared", "k-dropped")
 FILES = {
     "direct.properties": "security.protocol=PLAINTEXT\n",
