@@ -64,7 +64,7 @@ PKGS += libcurl jose jansson rdkafka
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
 ifneq ($(filter e2e combined interop% upgrade pages packages perf% fuzz fuzz-save sim-chance format changed,$(GOALS)),)
-$(shell sh deploy/setup.sh build test $(if $(filter packages interop% perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) \
+$(shell sh deploy/setup.sh build test $(if $(filter packages interop% perf-app perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) \
 	$(if $(filter perf-sick,$(GOALS)),sick) >&2)
 endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
@@ -148,7 +148,7 @@ pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstr
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-mirror sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
 	quick changed test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror perf-share perf-sustained perf-metadata \
-	sim-balancer perf-balance perf-sick \
+	sim-balancer perf-balance perf-sick perf-app \
 	interop-mirror arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -406,6 +406,8 @@ perf-scale: all ## what a partition costs when there are 100, 1,000 and 10,000
 	BUILD=$(abspath $(B)) tests/perf/scale.py
 perf-versus: all tools ## the same clients against Apache Kafka and Weir
 	BUILD=$(abspath $(B)) tests/perf/versus.py
+perf-app: all $(B)/tests/perf/floor_cluster ## keyed records to many partitions, beside an earlier release, Apache Kafka and a floor; ARGS=--help
+	BUILD=$(abspath $(B)) tests/perf/app.py $(ARGS)
 perf-mirror: all tools ## mirroring beside MirrorMaker 2: bytes per CPU second, lag; idle partitions
 	BUILD=$(abspath $(B)) tests/perf/mirror.py
 perf-compact: all tools ## compaction: beside Apache Kafka's cleaner, and beside producers

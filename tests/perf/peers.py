@@ -282,13 +282,14 @@ class Kafka(Peer):
 class Weir(Peer):
     name = WEIR
 
-    def __init__(self, settings: Settings | None = None, tls: bool = False) -> None:
-        self.settings, self.tls = dict(settings or {}), tls
+    def __init__(self, settings: Settings | None = None, tls: bool = False, programs: str = BUILD) -> None:
+        self.settings, self.tls, self.programs = dict(settings or {}), tls, programs
         self.killed: set[int] = set()
 
     def __enter__(self) -> Self:
         make = functools.partial(TlsCluster, client_auth="none") if self.tls else Cluster
         self.cluster: Any = make(conf=self.settings, controllers=len(NODES))
+        self.cluster.program = os.path.abspath(os.path.join(self.programs, "weir"))
         self.started = time.monotonic()
         self.cluster.__enter__()
         self.dir, self.bootstrap = self.cluster.dir, self.cluster.bootstrap

@@ -38,17 +38,17 @@ def run_delay_line(source, delay_s, receive, send):
 
 
 @contextlib.contextmanager
-def run_slow_link():
+def run_slow_link(one_way_s=ONE_WAY_S, loss=LOSS, mtu=1500):
     def reflect_packet():
         packet = tun.read(65536)
-        if packet[0] >> 4 != 4 or random.random() < LOSS:
+        if packet[0] >> 4 != 4 or random.random() < loss:
             return None
         return packet[:12] + packet[16:20] + packet[12:16] + packet[20:]    # a swap keeps the checksums valid
     with open("/dev/net/tun", "r+b", buffering=0) as tun:
         fcntl.ioctl(tun, TUNSETIFF, struct.pack("16sH22x", b"far0", IFF_TUN | IFF_NO_PI))
         subprocess.run(["ip", "address", "add", f"{OWN_ADDRESS}/24", "dev", "far0"], check=True)
-        subprocess.run(["ip", "link", "set", "far0", "up"], check=True)
-        with run_delay_line(tun, ONE_WAY_S, reflect_packet, tun.write):
+        subprocess.run(["ip", "link", "set", "far0", "mtu", str(mtu), "up"], check=True)
+        with run_delay_line(tun, one_way_s, reflect_packet, tun.write):
             yield
 
 
@@ -61,7 +61,7 @@ def build_dns_response(query, address):
 
 
 @contextlib.contextmanager
-def run_name_server():
+def run_name_server(lookup_s=LOOKUP_S):
     def receive_query():
         query, client = server.recvfrom(512)
         if b"\3far\4test\0" in query:
@@ -75,5 +75,5 @@ def run_name_server():
             print(text, file=file, flush=True)
             subprocess.run(["mount", "--bind", file.name, path], check=True)
             mounted.callback(subprocess.run, ["umount", path], check=False)
-        with run_delay_line(server, LOOKUP_S, receive_query, lambda response: server.sendto(*response)):
+        with run_delay_line(server, lookup_s, receive_query, lambda response: server.sendto(*response)):
             yield
