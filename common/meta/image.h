@@ -51,6 +51,7 @@ struct image_broker {
 	bool is_held;                    /* fenced by an operator, until one lets it in again */
 	bool is_drained;                 /* gets no replicas until an operator wants it back */
 	bool lacks_dirs;                 /* see records.proto; false once it has been unfenced */
+	struct uuid lacked_dir;          /* the same; zero: none, or several */
 	bool assigns_dirs;               /* see records.proto */
 	bool knows_mirrors;
 	int64_t vouched_epoch;           /* see records.proto; -1 once it has been unfenced */

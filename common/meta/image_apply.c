@@ -166,6 +166,7 @@ static enum err apply_broker(struct image *im, const Weir__BrokerRecord *r)
 	b->vouched_epoch = r->vouched_epoch;
 	b->is_held = r->has_held && r->held;
 	b->lacks_dirs = r->has_lacks_dirs && r->lacks_dirs;
+	(void)uuid_of(&r->lacked_dir, &b->lacked_dir);
 	b->assigns_dirs = r->assigns_dirs;
 	b->demoted_dirs = r->demoted_dirs;
 	b->hung_dirs = r->hung_dirs & r->demoted_dirs;
@@ -209,6 +210,7 @@ static enum err apply_broker_change(struct image *im, const Weir__BrokerChangeRe
 	if (!b->is_fenced) {
 		b->vouched_epoch = -1;
 		b->lacks_dirs = false;
+		b->lacked_dir = (struct uuid){ 0 };
 	}
 	if (r->has_in_controlled_shutdown)
 		b->in_controlled_shutdown = r->in_controlled_shutdown;

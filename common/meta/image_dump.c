@@ -179,6 +179,8 @@ static void dump_broker(struct dump *d, const struct image_broker *b)
 	r.demoted_dirs = b->demoted_dirs;
 	r.hung_dirs = b->hung_dirs;
 	r.has_lacks_dirs = r.lacks_dirs = b->lacks_dirs;
+	r.has_lacked_dir = !uuid_is_zero(b->lacked_dir);
+	r.lacked_dir = r.has_lacked_dir ? uuid_bytes(&b->lacked_dir) : r.lacked_dir;
 	r.has_assigns_dirs = r.assigns_dirs = b->assigns_dirs;
 	r.has_knows_mirrors = r.knows_mirrors = b->knows_mirrors;
 	r.retention = retention_conf_write(&b->retention, &retention);

@@ -237,6 +237,9 @@ static void write_registration(struct ctl_result *r, const Weir__RegisterBroker 
 	}
 	rec->has_lacks_dirs = rec->lacks_dirs =
 		same != NULL ? same->lacks_dirs : old != NULL && lacks_dirs(m, old);
+	struct uuid lacked = rec->lacks_dirs ? ctl_dirs_find_lacked(m, old) : (struct uuid){ 0 };
+	if ((rec->has_lacked_dir = !uuid_is_zero(lacked)))
+		rec->lacked_dir = uuid_dup(r, lacked);
 	rec->has_vouched_epoch = true;
 	rec->vouched_epoch = same != NULL                     ? same->vouched_epoch
 			     : old != NULL && vouches(m, old) ? find_previous_epoch(m, old)

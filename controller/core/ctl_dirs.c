@@ -18,10 +18,31 @@ static Weir__ReplicaDirsRecord *emit_assignment(struct ctl_result *r, int32_t br
 	return m;
 }
 
-void ctl_dirs_emit_lost(struct ctl_result *r, int32_t broker, struct uuid topic_id,
+struct uuid ctl_dirs_find_lacked(const Weir__RegisterBroker *m, const struct image_broker *old)
+{
+	struct uuid lacked = old->lacked_dir;
+	int32_t n = old->lacks_dirs;
+
+	for (int32_t i = 0; i < old->n_log_dirs; i++) {
+		if (ctl_dirs_has(m, old->log_dirs[i]))
+			continue;
+		lacked = old->log_dirs[i];
+		n++;
+	}
+	return n == 1 ? lacked : (struct uuid){ 0 };
+}
+
+/* A replica without an assignment may never have been created.  Naming the only directory that
+ * could have it ends the doubt when that directory returns. */
+void ctl_dirs_emit_lost(struct ctl_result *r, int32_t broker, const struct image_topic *t,
 			int32_t partition)
 {
-	Weir__ReplicaDirsRecord *m = emit_assignment(r, broker, topic_id, REPLICA_DIR_LOST, 1);
+	const struct image_broker *b = image_broker(r->ctl->image, broker);
+	bool is_known = b && !uuid_is_zero(b->lacked_dir) &&
+			!replica_dirs_is_registered(b, b->lacked_dir) &&
+			uuid_is_zero(replica_dirs_get(image_partition(t, partition), broker));
+	Weir__ReplicaDirsRecord *m =
+		emit_assignment(r, broker, t->id, is_known ? b->lacked_dir : REPLICA_DIR_LOST, 1);
 
 	m->partitions[m->n_partitions++] = partition;
 }

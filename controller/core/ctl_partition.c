@@ -225,7 +225,7 @@ static void lose_one(struct ctl_result *r, int32_t broker, const Weir__LostRepli
 					 : "its log lost records");
 	emit_elected(r, &e, &x, why);
 	if (lost->is_missing)
-		ctl_dirs_emit_lost(r, broker, t->id, lost->partition);
+		ctl_dirs_emit_lost(r, broker, t, lost->partition);
 	if (x.to.leader >= 0)
 		return;
 	/* Nobody waits for that one any more: where the topic allows it, another may lead. */
