@@ -27,6 +27,7 @@ void api_shard_start(struct shard *s)
 	a->relays = relays_new(s);
 	list_init(&a->session_uses);
 	a->sessions = fetch_sessions_new(s->broker->conf->session_slots, prng_u64(&s->env->prng));
+	s->notices.receive = fetch_take_notice;
 	s->clients = clients_new(s, &table);
 }
 

@@ -54,6 +54,7 @@ static struct rule rule_of(const struct req *q)
 	case API_OFFSET_FOR_LEADER_EPOCH:
 	case API_DESCRIBE_PRODUCERS:
 	case API_WEIR_APPEND:
+	case API_WEIR_REPLICATE:
 	case API_WEIR_COMPACTION:
 	case API_WEIR_MIRROR_STATUS:
 	case API_WEIR_MIRROR_OFFSETS:
@@ -189,6 +190,7 @@ static struct rule rule_of_data(const struct req *q)
 			     .or_parts = ACL_ALTER);
 		RULE(.part = ON(DESCRIBE, TOPIC, "topics"), .answers = "topics",
 		     .or_parts = ACL_DESCRIBE);
+	case API_WEIR_REPLICATE:
 	case API_WEIR_MIRROR_OFFSETS: RULE(.whole = { CLUSTER(CLUSTER_ACTION) });
 	case API_WEIR_MIRROR_STATUS: /* a mirror's manager asks as a broker */
 		if (authz_allows(q, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_THE_CLUSTER))

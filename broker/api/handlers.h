@@ -94,6 +94,7 @@ enum api_ret handle_list_transactions(struct req *);
 
 /* weir/ */
 enum api_ret handle_weir_append(struct req *);
+enum api_ret handle_weir_replicate(struct req *);
 enum api_ret handle_weir_clients(struct req *);
 enum api_ret handle_weir_compaction(struct req *);
 enum api_ret handle_weir_control(struct req *);

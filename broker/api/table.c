@@ -89,6 +89,7 @@ static const struct api rows[] = {
 	{ API_WEIR_CLIENT_METRICS, 0, 0, API_HIDDEN, handle_weir_client_metrics },
 	{ API_WEIR_SLOW_REQUESTS, 0, 0, API_HIDDEN, handle_weir_slow_requests },
 	{ API_WEIR_APPEND, 0, 0, API_HIDDEN, handle_weir_append },
+	{ API_WEIR_REPLICATE, 0, 0, API_HIDDEN, handle_weir_replicate },
 	{ API_WEIR_MIRROR_STATUS, 0, 0, API_HIDDEN, handle_weir_mirror_status },
 	{ API_WEIR_MIRROR_OFFSETS, 0, 0, API_HIDDEN, handle_weir_mirror_offsets },
 };

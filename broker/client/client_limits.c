@@ -99,6 +99,8 @@ bool client_limits_enter(struct client_limits *l, struct client *c, int64_t *del
 
 void client_limits_leave(struct client_limits *l, struct client *c)
 {
+	if (!c->ip)
+		return;
 	spin_lock(&l->busy);
 	l->broker.n--;
 	l->listener[c->listener].n--;

@@ -10,6 +10,7 @@ static enum request_class classify_request(const struct req *q)
 	case API_SHARE_FETCH: return CLASS_SHARE_FETCH;
 	case API_OFFSET_COMMIT: return CLASS_OFFSET_COMMIT;
 	case API_END_TXN: return CLASS_END_TXN;
+	case API_WEIR_REPLICATE: return CLASS_REPLICATE;
 	default: return CLASS_OTHER;
 	}
 }

@@ -163,6 +163,9 @@ static const struct conf_row rows[] = {
 	I32("replica.fetch.linger.ms", fetch_linger_ms, 0, 5, "5",
 	    "with flush.ack=fsync, how long a follower's fetch may wait for more records while "
 	    "many partitions write at once, so that they share a sync; at most 5; 0 never waits"),
+	BOOL("replica.stream.enable", streams_replicas, "true",
+	     "leaders send small batches to in-sync followers without waiting for their fetches; "
+	     "both brokers must enable it"),
 	I32("replica.fetch.backoff.ms", fetch_backoff_ms, 1, 60000, "1000",
 	    "how long a follower waits before it fetches a partition again after an error",
 	    "1..5000"),

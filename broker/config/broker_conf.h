@@ -67,6 +67,7 @@ struct broker_conf {
 	int64_t idle_ms_max;
 	int64_t queued_bytes_max, conn_bytes_max;
 	int32_t session_slots, sparse_partitions;
+	bool streams_replicas;
 	int32_t partitions_per_reply_max;
 	/* groups */
 	int32_t group_session_min_ms, group_session_max_ms, group_size_max, group_initial_delay_ms;

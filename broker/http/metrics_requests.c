@@ -34,6 +34,7 @@ static const char *const class_names[REQUEST_CLASSES] = {
 	[CLASS_SHARE_FETCH] = "ShareFetch",
 	[CLASS_OFFSET_COMMIT] = "OffsetCommit",
 	[CLASS_END_TXN] = "EndTxn",
+	[CLASS_REPLICATE] = "WeirReplicate",
 };
 
 struct class_sums {

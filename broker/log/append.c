@@ -11,6 +11,7 @@
 #include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
 #include "common/base/crc32c.h"
+#include "common/base/prefetch.h"
 
 #define IOV_BATCHES 128 /* of one writev, header and body each */
 
@@ -124,6 +125,12 @@ enum err plog_append(struct plog *l, const struct plog_batch *b, int n, int64_t 
 		return e;
 	e = store_batches(l, b, &in);
 	return l->has_torn_tail && plog_cut_tail(l) == ERR_IO ? plog_fail(l, ERR_IO) : e;
+}
+
+void plog_prefetch(const struct plog *l)
+{
+	mem_prefetch(l, sizeof(*l));
+	mem_prefetch(&l->v[l->n - 1], sizeof(l->v[0]));
 }
 
 static int64_t count_written(const struct segment *s)

@@ -33,3 +33,4 @@ bool plog_close_clean_files(struct plog *);       /* plog_sleep without its writ
 void plog_cancel_closing(struct plog *); /* the budget of open files no longer counts on it */
 /* Writes the buffer, truncates a torn tail, rewrites, and removes a stale point.  Blocks. */
 must_check enum err plog_catch_up(struct plog *);
+void plog_prefetch(const struct plog *); /* into the processor's cache, before an append */

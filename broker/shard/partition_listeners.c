@@ -96,6 +96,24 @@ static void fail_stalled_produces(struct partition *p)
 		delayed_produce_fail(p, KERR_NOT_LEADER_OR_FOLLOWER);
 }
 
+static void forget_tail(struct partition *p)
+{
+	p->tail = TAIL_NONE;
+	stream_forget_partition(p);
+}
+
+static void end_tail(struct partition *p, enum kerr e)
+{
+	(void)e;
+	forget_tail(p);
+}
+
+static void truncate_tail(struct partition *p, int64_t offset)
+{
+	(void)offset;
+	forget_tail(p);
+}
+
 /* A woken fetch finds its error itself. */
 static void wake_fetches(struct partition *p, enum kerr e)
 {
@@ -129,6 +147,12 @@ const struct partition_listener partition_listeners[] = {
 	  .failed = end_move,
 	  .dropped = move_end,
 	  .freed = move_close },
+	{ .becoming_leader = forget_tail,
+	  .lost_leadership = end_tail,
+	  .truncated = truncate_tail,
+	  .range_changed = stream_pause_partition, /* only a fetch carries the log start */
+	  .failed = end_tail,
+	  .closed = end_tail },
 	{ .change_ended = txn_orphans_resume }, /* while the append queue knows of a shortage */
 	{ .change_ended = append_queue_resume },
 	{ .changing = flushing_write_buffer,

@@ -29,6 +29,7 @@
 #include "common/wire/validate.h"
 
 #define INFLATED_BYTES_MAX ((size_t)256 << 20) /* one batch, decompressed for its check */
+#define TAIL_CACHE_BYTES (UINT64_C(1) << 20)
 
 struct image_mail {
 	struct mail mail;
@@ -57,7 +58,9 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	metric_table_init(&s->counts.topics, TOPIC_COUNTS, s->partitions.seed);
 	list_init(&s->openings);
 	list_init(&s->ready);
-	list_init(&s->gatherers);
+	read_notice_init(s);
+	stream_init_shard(s);
+	tail_cache_init(&s->tail, TAIL_CACHE_BYTES);
 	list_init(&s->hw_lagging);
 	list_init(&s->throttled);
 	scrubbing_init(s);
@@ -103,6 +106,7 @@ void shard_stop(struct shard *s)
 		compact_run_stop(slot->value);
 		partition_let_go(slot->value, KERR_NOT_LEADER_OR_FOLLOWER);
 	}
+	stream_stop_shard(s);
 	if (s->mirror_hooks)
 		s->mirror_hooks->stop(s->mirror_hooks);
 	if (s->share_hooks)
@@ -123,7 +127,7 @@ void shard_free(struct shard *s)
 	map_fini(&s->follows);
 	map_fini(&s->leaving);
 	refused_fini(&s->refused);
-	changed_fini(&s->changed);
+	tail_cache_fini(&s->tail);
 	metric_table_fini(&s->counts.topics);
 	image_put(s->image);
 	validator_free(s->validator);

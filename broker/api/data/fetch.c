@@ -2,7 +2,10 @@
  * each shard the partitions it owns (serve/read.c).  Phase 2 ends when enough came back, at the
  * deadline, or when another request waits behind this one: what is still out is called back, reads
  * beyond max_bytes are shortened (read_limit.c), and the reply is spliced out of the segments.
- * A reply that would be empty only because its records are cold waits for them first. */
+ * A reply that would be empty only because its records are cold waits for them first.
+ *
+ * The calls of a sparse fetch return at once.  It waits on its session instead, and sends a call
+ * again when a notice names one of that shard's partitions. */
 #include "broker/api/data/fetch.h"
 
 #include "broker/api/data/fetch_plan.h"
@@ -79,15 +82,20 @@ enum api_ret handle_fetch(struct req *q)
 	w->min_bytes = i64_min(in->min_bytes, i64_max(w->max_bytes, 1));
 	out->session_id = w->plan.session_id;
 	route(q, w);
-	if (in->max_wait_ms > 0 && w->n_calls > 0)
+	w->is_finishing = w->plan.is_sparse && in->max_wait_ms <= 0;
+	if (in->max_wait_ms > 0 && (w->n_calls > 0 || w->plan.is_sparse))
 		timer_after_ms(q->shard->env, &w->deadline, w->plan.wait_ms);
 	for (int i = 0; i < q->shard->broker->n_shards; i++) {
 		struct read_call *c = &w->calls[i];
 		c->may_wait = c->may_wait && !w->is_finishing;
-		if (c->n > 0 && w->n_calls == 1)
+		if (c->n > 0 && c->is_only)
 			client_note_owner(q, c->call.to);
+		if (c->n > 0 && c->is_only && c->call.to != q->shard)
+			fetch_plan_owes(&w->plan); /* until the connection has moved there */
 		if (c->n > 0)
 			send_call(q, c);
+		else
+			c->stage = READ_AGAIN;
 	}
 	w->n_out--;
 	look(q);
@@ -124,6 +132,7 @@ static void add_op(struct req *q, struct read_call *c, struct fetch_slot *s)
 				   .offset = s->ask.fetch_offset,
 				   .log_start_of_follower = s->ask.log_start,
 				   .producers_from = s->ask.producers_from,
+				   .stream_token = s->ask.stream_token,
 				   .is_full = s->ask.is_full,
 				   .wants_news = s->member && w->plan.replica >= 0,
 				   .told_high_watermark =
@@ -132,23 +141,21 @@ static void add_op(struct req *q, struct read_call *c, struct fetch_slot *s)
 	CALL_ADD(c, s->op);
 }
 
-static bool gather(struct read_call *c)
+/* Has the slot read by the next call to its shard, and returns that shard's bit. */
+static uint64_t route_slot(struct req *q, struct fetch_slot *s)
 {
-	struct req *q = c->arg;
 	struct fetch_work *w = q->work;
-	int32_t from = w->plan.n;
-	bool may_wait = fetch_plan_gather(&w->plan, q);
+	int owner;
 
-	for (int32_t i = from; i < w->plan.n; i++) {
-		struct fetch_slot *s = &w->plan.slots[i];
-		if (s->error != KERR_NONE) {
-			may_wait = false;
-			continue;
-		}
-		add_op(q, c, s);
-		s->op->woken = READ_MOVED;
+	if (s->error != KERR_NONE) {
+		w->is_late = true; /* an error is answered at once */
+		return 0;
 	}
-	return may_wait;
+	owner = broker_shard(q->shard->broker, s->topic_id, s->ask.partition)->id;
+	if (!s->op)
+		add_op(q, &w->calls[owner], s);
+	s->op->woken = READ_MOVED;
+	return UINT64_C(1) << owner;
 }
 
 static int32_t *list_nearby_brokers(struct req *q, struct str rack, int32_t *n)
@@ -175,27 +182,17 @@ static void route(struct req *q, struct fetch_work *w)
 	int32_t *nearby = may_redirect ? list_nearby_brokers(q, in->rack_id, &n_nearby) : NULL;
 
 	w->calls = ARENA_NEW(q, struct read_call, b->n_shards);
-	for (int32_t i = 0; i < w->plan.n; i++) {
-		struct fetch_slot *s = &w->plan.slots[i];
-		if (s->error != KERR_NONE) {
-			w->is_late = true; /* an error is answered at once */
-			continue;
-		}
-		struct shard *owner = broker_shard(b, s->topic_id, s->ask.partition);
-		add_op(q, &w->calls[owner->id], s);
-		if (owner != q->shard) { /* what stirs there is not heard here */
-			fetch_plan_owes(&w->plan);
-			w->is_late |= w->plan.is_sparse;
-		}
-	}
+	for (int32_t i = 0; i < w->plan.n; i++)
+		(void)route_slot(q, &w->plan.slots[i]);
 	for (int i = 0; i < b->n_shards; i++)
 		w->n_calls += w->calls[i].n > 0;
 	for (int i = 0; i < b->n_shards; i++) {
 		struct read_call *c = &w->calls[i];
 		c->call = (struct call){ .from = q->shard, .to = b->shards[i], .done = call_done };
 		c->cancelled = cancelled;
-		c->gather = w->plan.is_sparse && c->call.to == q->shard ? gather : NULL;
-		c->seen = &w->plan.seen;
+		c->subscribes = w->plan.unseen_ms > 0;
+		c->is_sparse = w->plan.is_sparse;
+		c->is_tailing = w->plan.is_incremental;
 		c->arg = q;
 		c->replica = w->plan.replica;
 		c->replica_epoch = w->plan.replica_epoch;
@@ -205,9 +202,9 @@ static void route(struct req *q, struct fetch_work *w)
 		c->nearby = nearby;
 		c->n_nearby = n_nearby;
 		c->committed_only = is_consumer && in->isolation_level == READ_COMMITTED;
-		c->may_wait = in->max_wait_ms > 0 && !w->is_late;
+		c->may_wait = in->max_wait_ms > 0 && !w->is_late && !c->is_sparse;
 		c->ends_soon = in->max_wait_ms <= HW_NEWS_MS;
-		c->is_only = w->n_calls == 1;
+		c->is_only = w->n_calls == 1 && !c->is_sparse;
 		c->bytes_max = w->max_bytes;
 		/* With several shards nobody but us sees the sum: each comes back with its first
 		 * bytes. */
@@ -245,8 +242,82 @@ static void cancelled(struct read_call *c)
 	look(q);
 }
 
+static bool has_enough(const struct fetch_work *w)
+{
+	int64_t bytes = 0;
+
+	for (int i = 0; i < w->q->shard->broker->n_shards; i++) {
+		if (w->calls[i].found == READ_URGENT)
+			return true;
+		bytes += w->calls[i].bytes_home;
+	}
+	return w->is_finishing || w->is_late || bytes >= w->min_bytes;
+}
+
+static void read_due_partitions(struct req *q)
+{
+	struct fetch_work *w = q->work;
+	uint64_t shards = 0;
+	struct fetch_slot *s;
+
+	while ((s = fetch_plan_take_due(&w->plan, q)))
+		shards |= route_slot(q, s);
+	w->n_out++; /* our own shard returns inside the call */
+	for (; shards; shards &= shards - 1)
+		send_call(q, &w->calls[__builtin_ctzll(shards)]);
+	w->n_out--;
+}
+
+/* Records that come within HW_NEWS_MS carry the news along. */
+static void shorten_wait_for_news(struct fetch_work *w)
+{
+	struct env *env = w->q->shard->env;
+
+	if (w->deadline.at_us <= env_mono_us(env) + HW_NEWS_MS * 1000)
+		return;
+	for (int32_t i = 0; i < w->plan.n; i++) {
+		const struct read_op *op = w->plan.slots[i].op;
+
+		if (op && read_op_has_news(op, op->high_watermark, op->log_start)) {
+			timer_after_ms(env, &w->deadline, HW_NEWS_MS);
+			return;
+		}
+	}
+}
+
+/* Ops may change only while their call is at home, so this waits for all calls. */
+static void continue_sparse_fetch(struct req *q)
+{
+	struct fetch_work *w = q->work;
+	struct fetch_session *session = w->plan.session;
+
+	w->is_late |= session->round != w->plan.round;
+	if (w->n_out == 0 && !has_enough(w))
+		read_due_partitions(q);
+	if (w->n_out > 0)
+		return;
+	if (has_enough(w)) {
+		finish(q);
+		return;
+	}
+	session->waiter = q;
+	if (w->plan.replica >= 0)
+		shorten_wait_for_news(w);
+}
+
+void fetch_take_notice(const struct read_notice *notice)
+{
+	struct fetch_changes *changes = fetch_sessions_get_changes(notice->to->api->sessions);
+	struct req *q;
+
+	for (int32_t i = 0; i < notice->n; i++)
+		fetch_changes_note(changes, notice->keys[i], notice->is_for_followers[i]);
+	while ((q = fetch_changes_pop_waiter(changes)))
+		continue_sparse_fetch(q);
+}
+
 /* Is it enough?  Otherwise calls that came back with too little go out again and wait for more. */
-static void look(struct req *q)
+static void continue_whole_fetch(struct req *q)
 {
 	struct fetch_work *w = q->work;
 	int64_t bytes = 0;
@@ -270,6 +341,16 @@ static void look(struct req *q)
 		send_call(q, c);
 		return; /* its answer looks again */
 	}
+}
+
+static void look(struct req *q)
+{
+	const struct fetch_work *w = q->work;
+
+	if (w->plan.is_sparse)
+		continue_sparse_fetch(q);
+	else
+		continue_whole_fetch(q);
 }
 
 /* Names the partition that was cold last, or else one with records. */
@@ -302,11 +383,13 @@ static void finish(struct req *q)
 	struct read_call *own = NULL;
 
 	w->is_finishing = true;
+	if (w->plan.is_sparse)
+		w->plan.session->waiter = NULL;
 	/* The response may wait for a slow reader long after the request is done. */
 	timer_clear(q->shard->env, &w->deadline);
 	for (int i = 0; i < q->shard->broker->n_shards; i++) {
 		struct read_call *c = &w->calls[i];
-		if (c->n == 0 || c->trip != READ_OUT)
+		if (c->n == 0 || c->trip != READ_OUT || c->is_sparse)
 			continue;
 		w->n_out++;
 		if (c->call.to == q->shard)
@@ -429,7 +512,8 @@ static bool start_disk_wait(struct req *q)
 	timer_after_ms(q->shard->env, &w->deadline,
 		       w->plan.replica < 0 ? DISK_WAIT_MS : FOLLOWER_DISK_WAIT_MS);
 	for (int i = 0; i < q->shard->broker->n_shards; i++) {
-		w->calls[i].may_wait = w->calls[i].waits_for_disk = true;
+		w->calls[i].may_wait = !w->plan.is_sparse;
+		w->calls[i].waits_for_disk = true;
 		w->calls[i].threshold = 1;
 	}
 	for (int i = 0; i < q->shard->broker->n_shards && !w->is_finishing; i++)
@@ -494,6 +578,10 @@ static bool is_due(const struct fetch_plan *plan, const struct fetch_slot *s)
 	if (plan->is_incremental && !fetch_partition_due(s->member, &news))
 		return false;
 	fetch_partition_sent(plan->session, s->member, &news);
+	if (!op || news.must_tell || op->has_rest)
+		fetch_changes_make_due(s->member);
+	else if (news.has_records)
+		fetch_changes_note_drained(s->member, op->data.next_offset);
 	return true;
 }
 
@@ -506,8 +594,10 @@ static void fill(struct req *q)
 	struct fetch_response_partition *next;
 	const struct fetch_slot *before = NULL;
 
-	if (!q->client)
+	if (!q->client) {
+		fetch_plan_owes(&w->plan);
 		return;
+	}
 	q->n_fetched = 0;
 	out->responses = schema_new(&fetch_response_topic_schema, &q->arena, w->plan.n);
 	next = schema_new(&fetch_response_partition_schema, &q->arena, w->plan.n);
@@ -570,7 +660,8 @@ static void fill_partition(struct req *q, const struct fetch_slot *s,
 	}
 	q->n_fetched += op->data.n;
 	if (op->data.n > 0)
-		out->records = (struct records){ .n = (int32_t)op->data.n,
+		out->records = (struct records){ .at = op->cached ? op->cached->at : NULL,
+						 .n = (int32_t)op->data.n,
 						 .file = op->data.file,
 						 .file_at = op->data.at };
 }

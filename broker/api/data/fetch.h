@@ -1,4 +1,4 @@
-/* fetch.h - hands a fetch session over between shards.  The Fetch handler is in fetch.c. */
+/* fetch.h - the events of fetch sessions, besides requests.  The Fetch handler is in fetch.c. */
 #pragma once
 #include "broker/api/api.h"
 
@@ -6,3 +6,6 @@
 struct client;
 void fetch_pack_session(struct client *);
 void fetch_unpack_session(struct client *);
+
+struct read_notice;
+void fetch_take_notice(const struct read_notice *); /* wakes the fetches that wait for it */

@@ -17,6 +17,7 @@
 #define SPARSE_MS 1250
 #define SPARSE_MS_EACH 3
 #define SPARSE_MS_MAX 5000
+#define SPARSE_CONSUMER_PARTITIONS 4 /* fewer are cheaper to watch on their own shards */
 
 static int32_t count(const struct fetch_request *);
 static void take_named(struct fetch_plan *, struct req *, bool remember);
@@ -77,6 +78,7 @@ void fetch_plan_close(struct fetch_plan *plan)
 void fetch_plan_skip(struct fetch_plan *plan)
 {
 	plan->n = 0;
+	plan->is_sparse = false;
 	fetch_plan_owes(plan);
 	if (plan->is_incremental || !plan->session)
 		return;
@@ -108,6 +110,7 @@ static struct fetch_ask ask_of(const struct req *q, const struct fetch_request_t
 		.fetch_offset = p->fetch_offset,
 		.log_start = p->log_start_offset,
 		.producers_from = p->producers_from,
+		.stream_token = p->stream_token,
 		.is_full = p->is_full,
 	};
 }
@@ -138,29 +141,24 @@ static void take_session(struct fetch_plan *plan, struct req *q)
 	const struct fetch_request *in = q->in;
 
 	forget(plan, in);
-	choose_sparse(plan, q);
 	for (int32_t i = 0; i < in->n_topics; i++)
 		for (int32_t j = 0; j < in->topics[i].n_partitions; j++) {
 			struct fetch_ask ask =
 				ask_of(q, &in->topics[i], &in->topics[i].partitions[j]);
-			struct fetch_partition *member = fetch_session_add(plan->session, &ask);
-			if (!member) {
+			if (!fetch_session_add(plan->session, &ask)) {
 				fetch_session_close(plan->session);
 				plan->session_id = 0;
-			} else if (plan->is_sparse) {
-				add_member(plan, q, member);
 			}
 		}
-	if (plan->is_sparse)
-		(void)fetch_plan_gather(plan, q); /* choose_sparse has seen that it can */
-	plan->session->seen = plan->seen;
-	if (!plan->is_sparse)
-		make_room(plan, q, plan->session->n);
-	LIST_FOR (member, &plan->session->order, struct fetch_partition, node) {
-		if (plan->is_sparse && plan->n > 0)
-			break; /* it takes one to wait */
-		add_member(plan, q, member);
+	choose_sparse(plan, q);
+	if (plan->is_sparse) {
+		while (fetch_plan_take_due(plan, q))
+			continue;
+		return;
 	}
+	make_room(plan, q, plan->session->n);
+	LIST_FOR (member, &plan->session->order, struct fetch_partition, node)
+		add_member(plan, q, member);
 }
 
 static int32_t sparse_ms(const struct broker_conf *c, int32_t n)
@@ -170,47 +168,58 @@ static int32_t sparse_ms(const struct broker_conf *c, int32_t n)
 	return (int32_t)i64_min(ms, i64_min(SPARSE_MS_MAX, c->lag_max_ms / 2));
 }
 
+/* A consumer that does not wait expects all records that were acknowledged before its request, and
+ * their notice may be late.  The choice of a follower to read from changes without a notice. */
+static bool may_be_sparse(const struct fetch_plan *plan, const struct req *q)
+{
+	const struct broker_conf *c = q->shard->broker->conf;
+	const struct fetch_request *in = q->in;
+	const struct fetch_session *s = plan->session;
+
+	if (!q->image || s->is_follower != (plan->replica >= 0))
+		return false;
+	if (s->is_follower)
+		return s->by_id && s->n >= c->sparse_partitions;
+	return s->n >= i32_min(c->sparse_partitions, SPARSE_CONSUMER_PARTITIONS) &&
+	       in->max_wait_ms > 0 && in->min_bytes > 0 &&
+	       (in->rack_id.n == 0 || c->replica_selector.n == 0);
+}
+
 /* Not beside an earlier fetch of the session: what that one leaves unread is not known yet. */
 static void choose_sparse(struct fetch_plan *plan, const struct req *q)
 {
-	const struct broker_conf *c = q->shard->broker->conf;
+	const struct fetch_request *in = q->in;
 	struct fetch_session *s = plan->session;
 	int64_t now_ms = s->used_ms;
 
 	plan->round = ++s->round;
-	if (plan->replica < 0 || !s->by_id || s->n < c->sparse_partitions || !q->image) {
+	if (!may_be_sparse(plan, q) || s->pins > 1) {
 		fetch_plan_owes(plan);
 		return;
 	}
-	plan->unseen_ms = sparse_ms(c, s->n);
+	plan->unseen_ms = sparse_ms(q->shard->broker->conf, s->n);
 	plan->is_sparse = now_ms < s->whole_at_ms && s->image_offset == q->image->offset &&
-			  s->pins == 1 && changed_reaches(&q->shard->changed, s->seen);
+			  s->isolation_level == in->isolation_level;
 	if (plan->is_sparse) {
 		MARK(sparse_fetch);
-		plan->seen = s->seen;
-		plan->wait_ms = i64_min(plan->wait_ms, s->whole_at_ms - now_ms);
+		if (s->is_follower)
+			plan->wait_ms = i64_min(plan->wait_ms, s->whole_at_ms - now_ms);
 		return;
 	}
-	plan->seen = changed_begin(&q->shard->changed);
 	s->whole_at_ms = now_ms + plan->unseen_ms;
 	s->image_offset = q->image->offset;
+	s->isolation_level = in->isolation_level;
 }
 
-bool fetch_plan_gather(struct fetch_plan *plan, struct req *q)
+struct fetch_slot *fetch_plan_take_due(struct fetch_plan *plan, struct req *q)
 {
-	const struct changed_partitions *all = &q->shard->changed;
-	const struct changed_partition *one;
+	struct fetch_partition *member = fetch_changes_pop_due(plan->session);
 
-	if (plan->round != plan->session->round || !changed_reaches(all, plan->seen))
-		return false;
-	while ((one = changed_next(all, &plan->seen))) {
-		struct fetch_ask ask = { .topic_id = one->topic_id, .partition = one->partition };
-		struct fetch_partition *member = fetch_session_find(plan->session, &ask);
-
-		if (member)
-			add_member(plan, q, member);
-	}
-	return true;
+	if (!member)
+		return NULL;
+	if (member->round != plan->round)
+		add_member(plan, q, member);
+	return &plan->slots[member->slot];
 }
 
 void fetch_plan_owes(struct fetch_plan *plan)
@@ -219,15 +228,20 @@ void fetch_plan_owes(struct fetch_plan *plan)
 		plan->session->whole_at_ms = 0;
 }
 
-/* Once. */
 static void add_member(struct fetch_plan *plan, struct req *q, struct fetch_partition *member)
 {
-	if (member->round == plan->round)
-		return;
+	const struct fetch_slot *s;
+
+	list_remove(&member->in_due);
 	member->round = plan->round;
+	member->slot = plan->n;
 	if (plan->n == plan->cap)
-		make_room(plan, q, 2 * plan->n + 16);
+		make_room(plan, q, 2 * plan->n + 4);
 	add_slot(plan, q, &member->ask, member);
+	s = &plan->slots[member->slot];
+	if (plan->unseen_ms > 0 && s->error == KERR_NONE)
+		fetch_changes_watch(fetch_sessions_get_changes(plan->session->home), member,
+				    partition_key(s->topic_id, s->ask.partition));
 }
 
 static void make_room(struct fetch_plan *plan, struct req *q, int32_t n)

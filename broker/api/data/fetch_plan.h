@@ -1,14 +1,13 @@
 /* fetch_plan.h - selects the partitions that a fetch reads, in order: those that the request names,
  * or those of its fetch session (KIP-227).
  *
- * A follower fetches thousands of times a second, and its session may have thousands of partitions.
- * So its plan is sparse: it has the named partitions and those that changed (changed_partitions.h),
- * also during the wait.  Skipping a partition proves nothing and sends nothing, which is always
- * safe.  All are read after a metadata change, and every unseen_ms; a replica does not count that
- * time as lag. */
+ * A session may have thousands of partitions, of which few change between two fetches.  So its
+ * plan is sparse: it has only the partitions that are due (fetch_changes.h), and grows during the
+ * wait.  Skipping a partition proves nothing and sends nothing, which is always safe.  All are read
+ * after a metadata change, and every unseen_ms; a replica does not count that time as lag. */
 #pragma once
 #include "broker/api/api.h"
-#include "broker/core/partition/fetch_session.h"
+#include "broker/core/partition/fetch_changes.h"
 
 struct read_op;
 struct fetch_slot {
@@ -30,15 +29,15 @@ struct fetch_plan {
 	bool may_read;
 	bool is_sparse;
 	int32_t unseen_ms;    /* until all are read again, at most; 0: always */
-	uint64_t round, seen; /* see struct fetch_session */
+	uint64_t round;       /* see struct fetch_session */
 	int64_t wait_ms;      /* at most */
 };
 
 enum kerr fetch_plan_open(struct fetch_plan *, struct req *);
 void fetch_plan_close(struct fetch_plan *);
-/* Of a sparse one: more slots, for what stirred meanwhile.  False: that is not known. */
-bool fetch_plan_gather(struct fetch_plan *, struct req *);
-/* Something is left to read of which no stir will tell: the next plan has all. */
+/* Returns the slot of the next partition that is due, which may be a new one; NULL: none. */
+struct fetch_slot *fetch_plan_take_due(struct fetch_plan *, struct req *);
+/* The next plan has all partitions, in the session's order. */
 void fetch_plan_owes(struct fetch_plan *);
 /* Reads nothing this time: an incremental fetch has no news, a full one is asked again
  * (KIP-219). */

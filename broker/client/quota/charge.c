@@ -119,6 +119,7 @@ static bool is_of_broker(const struct req *q)
 	case API_WRITE_SHARE_GROUP_STATE:
 	case API_DELETE_SHARE_GROUP_STATE:
 	case API_READ_SHARE_GROUP_STATE_SUMMARY:
+	case API_WEIR_REPLICATE:
 	case API_WRITE_TXN_MARKERS: return true;
 	default: return false;
 	}

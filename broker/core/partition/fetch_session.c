@@ -10,6 +10,7 @@
  * fetch still points at them (pins). */
 #include "broker/core/partition/fetch_session.h"
 
+#include "broker/core/partition/fetch_changes.h"
 #include "common/base/endian.h"
 #include "common/base/prng.h"
 
@@ -21,6 +22,7 @@
 struct fetch_sessions {
 	struct map by_id;
 	struct list lru; /* least recently used first */
+	struct fetch_changes changes;
 	struct prng prng;
 	uint64_t seed;
 	int32_t slots_max, n;
@@ -47,6 +49,7 @@ struct fetch_sessions *fetch_sessions_new(int32_t slots_max, uint64_t seed)
 	ASSERT(slots_max >= 0);
 	map_init(&c->by_id, seed);
 	list_init(&c->lru);
+	fetch_changes_init(&c->changes, seed);
 	prng_seed(&c->prng, seed);
 	c->seed = seed;
 	c->slots_max = slots_max;
@@ -61,8 +64,14 @@ void fetch_sessions_free(struct fetch_sessions *c)
 		fetch_session_close(s);
 	}
 	ASSERT(c->partitions == 0);
+	fetch_changes_fini(&c->changes);
 	map_fini(&c->by_id);
 	mem_free(c);
+}
+
+struct fetch_changes *fetch_sessions_get_changes(struct fetch_sessions *c)
+{
+	return &c->changes;
 }
 
 int32_t fetch_sessions_count(const struct fetch_sessions *c)
@@ -121,6 +130,8 @@ struct fetch_session *fetch_session_create(struct fetch_sessions *c, bool by_id,
 				     .home = c };
 	list_init(&s->order);
 	list_init(&s->gone);
+	list_init(&s->due);
+	list_init(&s->in_woken);
 	strmap_init(&s->by_key, c->seed);
 	map_put(&c->by_id, (uint64_t)s->id, s);
 	list_push_back(&c->lru, &s->lru);
@@ -142,6 +153,9 @@ struct fetch_partition *fetch_session_add(struct fetch_session *s, const struct 
 	p = strmap_find(&s->by_key, key);
 	if (p == NULL)
 		return add_new(s, key, ask);
+	if (list_empty(&p->in_due) || ask->current_leader_epoch != p->ask.current_leader_epoch ||
+	    ask->last_fetched_epoch != p->ask.last_fetched_epoch)
+		fetch_changes_make_due(p);
 	topic = p->ask.topic;
 	p->ask = *ask;
 	p->ask.topic = topic;
@@ -187,6 +201,9 @@ struct fetch_session *fetch_session_detach(struct fetch_sessions *c, int32_t id)
 	list_remove(&s->lru);
 	c->n--;
 	c->partitions -= s->n;
+	list_remove(&s->in_woken);
+	LIST_FOR (p, &s->order, struct fetch_partition, node)
+		fetch_changes_unwatch(&c->changes, p);
 	s->home = NULL;
 	return s;
 }
@@ -203,7 +220,7 @@ void fetch_session_attach(struct fetch_sessions *c, struct fetch_session *s, int
 		return;
 	}
 	s->used_ms = now_ms;
-	s->whole_at_ms = 0; /* `seen` counted the changes of the other shard */
+	s->whole_at_ms = 0; /* this shard has not subscribed to its partitions */
 	map_put(&c->by_id, (uint64_t)s->id, s);
 	list_push_back(&c->lru, &s->lru);
 	c->n++;
@@ -304,6 +321,7 @@ static void free_session(struct fetch_session *s)
 	LIST_FOR (p, &s->order, struct fetch_partition, node)
 		drop(s, p);
 	bury(s);
+	list_remove(&s->in_woken);
 	strmap_fini(&s->by_key);
 	mem_free(s);
 }
@@ -338,6 +356,9 @@ static struct fetch_partition *add_new(struct fetch_session *s, struct str key,
 	p->ask.topic = s->by_id ? (struct str){ 0 } : (struct str){ p->key.at + 4, key.n - 4 };
 	list_push_back(&s->order, &p->node);
 	strmap_put(&s->by_key, p->key, p);
+	p->session = s;
+	list_init(&p->in_due);
+	fetch_changes_make_due(p);
 	s->n++;
 	s->home->partitions++;
 	return p;
@@ -346,6 +367,8 @@ static struct fetch_partition *add_new(struct fetch_session *s, struct str key,
 static void drop(struct fetch_session *s, struct fetch_partition *p)
 {
 	strmap_remove(&s->by_key, p->key);
+	fetch_changes_unwatch(&s->home->changes, p);
+	list_remove(&p->in_due);
 	list_remove(&p->node);
 	list_push_back(&s->gone, &p->node);
 	p->is_gone = true;

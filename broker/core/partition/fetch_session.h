@@ -34,6 +34,7 @@ struct fetch_ask {
 	int32_t current_leader_epoch, last_fetched_epoch, max_bytes;
 	int64_t fetch_offset, log_start;
 	int64_t producers_from; /* of a follower; -1: it knows all */
+	int64_t stream_token;   /* of a follower; 0: none */
 	bool is_full;           /* the follower's disk is */
 };
 
@@ -41,8 +42,14 @@ struct fetch_partition {
 	struct list node;     /* in the session's order: partitions that got data move to the end */
 	struct fetch_ask ask; /* topic: the session's copy */
 	int64_t sent_high_watermark, sent_log_start; /* -1: send again */
-	void *user;                                  /* the shard's own handle */
-	uint64_t round;                              /* the last that read it */
+	struct fetch_session *session;
+	uint64_t round; /* the last that read it */
+	int32_t slot;   /* in the plan of that round */
+	/* fetch_changes.h */
+	struct list in_due, in_index;
+	uint64_t index_key;
+	int64_t idle_offset; /* a fetch from here would find nothing; -1: unknown */
+	bool is_indexed;
 	bool is_gone;                                /* forgotten; kept for a pin */
 	struct str key;
 	uint8_t bytes[]; /* of the key: partition, then topic id or name */
@@ -57,9 +64,11 @@ struct fetch_session {
 	struct strmap by_key;
 	int32_t n;
 	int64_t created_ms, used_ms;
-	/* For who reads only a part of it, see fetch_plan.h: */
+	/* For sparse fetches (fetch_plan.h): */
 	uint64_t round;      /* counts its fetches */
-	uint64_t seen;       /* of changed_partitions.h, when the last one began */
+	struct list due, in_woken; /* fetch_changes.h */
+	void *waiter;        /* the fetch that waits for a change, or NULL */
+	int8_t isolation_level; /* when all was read */
 	int64_t whole_at_ms; /* from when on all is read again */
 	int64_t image_offset; /* of the metadata when all was read */
 	struct list lru;
@@ -69,6 +78,7 @@ struct fetch_session {
 struct fetch_sessions;
 struct fetch_sessions *fetch_sessions_new(int32_t slots_max, uint64_t seed);
 void fetch_sessions_free(struct fetch_sessions *); /* asserts that none is pinned */
+struct fetch_changes *fetch_sessions_get_changes(struct fetch_sessions *);
 int32_t fetch_sessions_count(const struct fetch_sessions *);
 int64_t fetch_sessions_partitions(const struct fetch_sessions *);
 

@@ -37,6 +37,7 @@ static void take_brokers(struct replica *, const struct replica_peer *known, int
 static void take_append(struct replica *, const struct replica_event *, struct replica_effects *);
 static void take_cut(struct replica *, const struct replica_event *, struct replica_effects *);
 static void take_fetch(struct replica *, const struct replica_event *, struct replica_effects *);
+static void take_stored(struct replica *, const struct replica_event *);
 static void take_answer(struct replica *, const struct replica_event *, struct replica_effects *);
 static void take_tick(struct replica *, const struct replica_event *, struct replica_effects *);
 static void propose(struct replica *, uint32_t isr, struct replica_effects *);
@@ -110,13 +111,14 @@ void replica_step(struct replica *r, const struct replica_event *ev, struct repl
 	case REPLICA_EV_FLUSHED: r->flushed = ev->flushed; break;
 	case REPLICA_EV_TRUNCATED: take_cut(r, ev, out); break;
 	case REPLICA_EV_FETCHED_BY: take_fetch(r, ev, out); break;
+	case REPLICA_EV_STORED_BY: take_stored(r, ev); break;
 	case REPLICA_EV_ISR_ANSWER: take_answer(r, ev, out); break;
 	case REPLICA_EV_TICK: take_tick(r, ev, out); break;
 	}
 	if (r->full)
 		drop_full(r, out);
 	if (r->role == REPLICA_LEADER && ev->kind != REPLICA_EV_APPENDED &&
-	    ev->kind != REPLICA_EV_FETCHED_BY)
+	    ev->kind != REPLICA_EV_FETCHED_BY && ev->kind != REPLICA_EV_STORED_BY)
 		drop_demoted(r, ev->now_ms, out);
 	if (r->role == REPLICA_LEADER)
 		advance_high_watermark(r, ev->now_ms, out);
@@ -468,6 +470,22 @@ static void take_fetch(struct replica *r, const struct replica_event *ev,
 		note_full(r);
 	}
 	expand(r, ev->now_ms, at, out);
+}
+
+/* Requests overlap, so a healthy peer may never have the whole log: it was caught up when the
+ * request left.  Only a fetch brings a peer back into the ISR. */
+static void take_stored(struct replica *r, const struct replica_event *ev)
+{
+	int at = at_of(r, ev->stored.peer);
+	struct replica_peer *p;
+
+	if (r->role != REPLICA_LEADER ||
+	    replica_admits(r, ev->stored.peer, ev->stored.broker_epoch) != REPLICA_ADMIT ||
+	    !(r->isr & bit(at)))
+		return;
+	p = &replica_peers(r)[at];
+	p->log_end = i64_max(p->log_end, ev->stored.offset);
+	p->caught_up_ms = i64_max(p->caught_up_ms, ev->stored.sent_ms);
 }
 
 /* Only the answer to the newest proposal counts; metadata may have overtaken the others. */

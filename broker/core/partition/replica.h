@@ -72,6 +72,7 @@ enum replica_event_kind {
 	REPLICA_EV_MIN_ISR,      /* metadata: topic config changed */
 	REPLICA_EV_APPENDED,     /* the log end moved; on a follower with the leader's marks */
 	REPLICA_EV_FETCHED_BY,   /* leader: a peer's accepted fetch, never one told to diverge */
+	REPLICA_EV_STORED_BY,    /* leader: a peer has confirmed streamed batches */
 	REPLICA_EV_ISR_ANSWER,   /* leader: the controller answered our AlterPartition */
 	REPLICA_EV_FLUSHED,      /* the device has more of it, or need not have it any more */
 	REPLICA_EV_TRUNCATED,    /* the log was cut (follower) or its start moved */
@@ -114,6 +115,11 @@ struct replica_event {
 			bool is_full;       /* the peer's disk is */
 			bool opens_reserve; /* no producer's records are appended here anyway */
 		} fetched;
+		struct {
+			int32_t peer;
+			int64_t broker_epoch, offset;
+			int64_t sent_ms; /* our log ended at or below `offset` then */
+		} stored;
 		struct {
 			enum replica_verdict verdict;
 			uint32_t proposal;                   /* as it stood in the effects */

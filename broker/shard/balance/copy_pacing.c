@@ -153,20 +153,24 @@ void copy_pacing_charge(struct partition *p, enum copy_direction d, int64_t back
 		      bytes);
 }
 
-/* A follower lags if it still lacks records that were there at its previous fetch.  If two shards
- * race for the maximum, the smaller lag may win for one period. */
+/* A follower lags if it still lacks records that were there at its previous fetch. */
 void copy_pacing_note_fetch(const struct partition *p, int32_t follower, int64_t offset,
 			    int64_t now_ms)
 {
 	const struct replica *r = &p->replica;
 	const struct replica_peer *peer = replica_peer_of(r, follower);
-	struct copy_pacing *c = p->shard->broker->copy_pacing;
-	int64_t lag_ms;
 
 	if (!peer || offset >= peer->leader_end_at_fetch || peer->caught_up_ms == TIME_NEVER ||
 	    !(r->isr & replica_mask_of(r, &follower, 1)))
 		return;
-	lag_ms = i64_min(now_ms - peer->caught_up_ms, r->lag_max_ms);
+	copy_pacing_note_lag(p->shard, i64_min(now_ms - peer->caught_up_ms, r->lag_max_ms));
+}
+
+/* If two shards race for the maximum, the smaller lag may win for one period. */
+void copy_pacing_note_lag(const struct shard *s, int64_t lag_ms)
+{
+	struct copy_pacing *c = s->broker->copy_pacing;
+
 	if (lag_ms > atomic_load(&c->lag_ms))
 		atomic_store(&c->lag_ms, lag_ms);
 }

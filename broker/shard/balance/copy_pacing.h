@@ -27,3 +27,4 @@ void copy_pacing_charge(struct partition *, enum copy_direction, int64_t backlog
 /* Leader: before the replica is told of a follower's fetch. */
 void copy_pacing_note_fetch(const struct partition *, int32_t follower, int64_t offset,
 			    int64_t now_ms);
+void copy_pacing_note_lag(const struct shard *, int64_t lag_ms); /* of an in-sync follower */

@@ -31,7 +31,7 @@ struct counts {
 	struct metric class_requests[REQUEST_CLASSES], class_us[REQUEST_CLASSES][REQUEST_PARTS];
 	struct metric_times commits;             /* acks=all: from the append until all have it */
 	struct metric connections;               /* now */
-	struct metric follower_fetches;          /* requests: isolation.h */
+	struct metric follower_fetches;          /* and responses to streams: isolation.h */
 	struct metric authn_successes, authn_failures;
 	struct metric txns_committed, txns_aborted, txns_timed_out; /* by coordinators */
 };

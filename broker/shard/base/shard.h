@@ -6,13 +6,15 @@
  * it going. */
 #pragma once
 #include "broker/core/partition/refused_batches.h"
-#include "broker/core/partition/changed_partitions.h"
+#include "broker/core/partition/tail_cache.h"
 #include "broker/log/open_files.h"
 #include "broker/log/prealloc.h"
 #include "broker/shard/base/broker.h"
 #include "broker/shard/base/call.h"
 #include "broker/shard/base/counts.h"
 #include "broker/shard/replication/lost_peers.h"
+#include "broker/shard/replication/stream.h"
+#include "broker/shard/serve/read_notice.h"
 #include "broker/shard/tasks/scrubbing.h"
 #include "common/base/arena.h"
 #include "common/base/map.h"
@@ -82,6 +84,9 @@ struct shard {
 	struct shard_topic_conf topic_conf;
 	struct map partitions; /* partition_key -> struct partition */
 	struct map follows;    /* follow_key -> struct follow */
+	uint64_t n_stream_tokens; /* that its followers have drawn */
+	struct shard_streams streams;
+	struct tail_cache tail;
 	struct lost_peers lost;      /* leaders that were there a moment ago */
 	struct timer contact_timer;  /* replication/contact.h */
 	int64_t absent_ms;           /* when a pause or an isolation last ended; 0: never */
@@ -100,8 +105,7 @@ struct shard {
 	struct arena open_jobs; /* their memory, while there are any */
 	int32_t n_open_jobs;
 	struct list ready;     /* woken read_calls */
-	struct changed_partitions changed;
-	struct list gatherers; /* parked read_calls that wake whenever a partition stirs */
+	struct read_notices notices;
 	struct nudge look_at_ready;
 	/* Partitions whose parked followers have not heard the high watermark. */
 	struct list hw_lagging;

@@ -174,6 +174,8 @@ enum err append_queue_write(struct partition *p, const struct plog_batch *v, int
 	if (done.rolled)
 		persist_producers(p, done.roll_offset);
 	dirty_bytes_add(p, plan.bytes);
+	for (const struct plog_batch *b = v; b < v + n && partition_is_leader(p); b++)
+		p->tail = tail_cache_add(&p->shard->tail, p->tail, &b->view, b->header, b->body);
 	return ERR_OK;
 }
 

@@ -4,12 +4,14 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "broker/log/append.h"
 #include "broker/log/presence.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/listener.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
+#include "common/base/prefetch.h"
 
 /* The key is a hash, so number and id are compared. */
 struct partition *partition_find(const struct shard *s, struct uuid topic_id, int32_t number)
@@ -19,7 +21,22 @@ struct partition *partition_find(const struct shard *s, struct uuid topic_id, in
 	return p && p->number == number && uuid_eq(p->topic_id, topic_id) ? p : NULL;
 }
 
-static bool is_in_sync(const struct partition *p, int32_t id)
+/* With small batches to many partitions, each append finds its partition outside the processor's
+ * cache.  Loading it at once is faster than one miss after the other. */
+struct partition *partition_find_for_append(const struct shard *s, struct uuid topic_id,
+					    int32_t number)
+{
+	struct partition *p = partition_find(s, topic_id, number);
+
+	if (!p)
+		return NULL;
+	mem_prefetch(p, offsetof(struct partition, reconcile));
+	if (p->log)
+		plog_prefetch(p->log);
+	return p;
+}
+
+bool partition_is_in_sync(const struct partition *p, int32_t id)
 {
 	return (p->replica.isr & replica_mask_of(&p->replica, &id, 1)) != 0;
 }
@@ -32,7 +49,7 @@ bool partition_throttles(const struct partition *p, int32_t follower)
 			? p->is_slow
 			: (p->slow && (p->slow & replica_mask_of(&p->replica, &follower, 1)));
 
-	return is_named && !is_in_sync(p, follower);
+	return is_named && !partition_is_in_sync(p, follower);
 }
 
 void partition_resolve_conf(struct partition *p, const struct image_topic *t)

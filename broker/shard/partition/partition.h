@@ -23,6 +23,7 @@
 #include "broker/shard/tasks/former_retention.h"
 #include "broker/shard/replication/isr.h"
 #include "broker/shard/replication/producer_sync.h"
+#include "broker/shard/serve/read_notice.h"
 #include "broker/shard/tasks/scrubbing.h"
 #include "common/meta/image.h"
 #include "common/meta/config/topic_conf.h"
@@ -51,6 +52,7 @@ struct following {         /* the follower's side; owned by follow.c */
 	bool needs_range;   /* out of the leader's range: its log end and start are asked next */
 	int32_t epoch;      /* leader epoch that we follow in */
 	uint64_t since;     /* number of the first request that told our leader epoch */
+	int64_t stream_token; /* stream.h; changes with `since`; 0: it takes no stream */
 	int64_t retry_ms, rest_ms; /* rest_ms doubles with every refusal */
 	struct held_response *held; /* while it waits for its log, or NULL */
 };
@@ -142,6 +144,9 @@ struct partition {
 	bool is_stepping;
 	struct suspicion suspect;
 	struct list watches;    /* parked reads (read.h) */
+	uint64_t subscribers[READER_KINDS]; /* masks of shards (read_notice.h) */
+	uint64_t tail;                  /* its newest batch in shard->tail, while it leads */
+	struct stream_member *streamed; /* one for each follower that was streamed to (stream.h) */
 	struct list cold_loads, disk_waiters, in_refused_reads; /* cold_read.c */
 	/* On the shard's list of high watermarks that followers have not heard of. */
 	struct list hw_lagging;
@@ -183,6 +188,8 @@ struct partition {
 void partition_path(const struct partition *, char out[PARTITION_PATH_MAX]);
 
 struct partition *partition_find(const struct shard *, struct uuid topic_id, int32_t number);
+struct partition *partition_find_for_append(const struct shard *, struct uuid topic_id,
+					    int32_t number);
 /* Metadata: create or adapt the replica of this broker. */
 void partition_assign(struct shard *, const struct image_topic *, int32_t number);
 /* Metadata: not ours any more, or the topic is gone: the directory is renamed and removed later.
@@ -220,6 +227,7 @@ void partition_job_back(struct partition *); /* which held it; it may be gone af
 /* One finished opening, or was dropped: shard->applied may move. */
 void shard_note_applied(struct shard *);
 bool partition_is_leader(const struct partition *);
+bool partition_is_in_sync(const struct partition *, int32_t broker);
 /* What a client hears when this broker cannot serve it. */
 enum kerr partition_refusal(const struct partition *);
 /* What readers of committed data may see: below the high watermark, and below the first transaction

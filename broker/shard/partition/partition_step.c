@@ -39,6 +39,8 @@ void partition_step(struct partition *p, const struct replica_event *ev)
 	replica_step(&p->replica, ev, &fx);
 	if (ev->kind == REPLICA_EV_FLUSHED)
 		delayed_produce_note_sync(p);
+	if (ev->kind == REPLICA_EV_APPENDED)
+		stream_note_append(p);
 	if (fx.became_leader)
 		become_leader(p);
 	if (fx.became_follower || fx.lost_leadership)
@@ -124,6 +126,5 @@ static void high_watermark_moved(struct partition *p)
 	if (p->share)
 		p->shard->share_hooks->moved(p);
 	read_wake(p, READ_MOVED);
-	if (partition_is_leader(p) && !list_empty(&p->watches))
-		shard_note_hw(p->shard, &p->hw_lagging);
+	stream_note_commit(p);
 }

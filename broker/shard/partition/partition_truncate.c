@@ -138,7 +138,5 @@ void partition_start_moved(struct partition *p)
 	epoch_cache_truncate_start(&p->epochs, plog_start(p->log));
 	aborts_raise_start(p, plog_start(p->log));
 	note_range(p, plog_end(p->log));
-	read_wake(p, READ_MOVED); /* followers' fetches pass over what does not stir */
-	if (partition_is_leader(p) && !list_empty(&p->watches))
-		shard_note_hw(p->shard, &p->hw_lagging);
+	read_wake(p, READ_MOVED);
 }

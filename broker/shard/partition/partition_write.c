@@ -46,7 +46,7 @@ enum err partition_write_new(struct partition *p, const struct plog_batch *v, in
 	partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
 						   .now_ms = env_mono_ms(p->shard->env),
 						   .appended = { plog_end(p->log), -1, -1 } });
-	read_wake(p, READ_MOVED);
+	read_wake(p, READ_APPENDED);
 	return ERR_OK;
 }
 

@@ -66,8 +66,13 @@ static void on_tick(void *arg)
 
 	if (is_tick_overdue(s, now_ms) || atomic_load(&s->broker->is_isolated))
 		s->absent_ms = now_ms;
-	MAP_FOR (slot, &s->follows)
-		check_silent_leader(slot->value);
+	MAP_FOR (slot, &s->follows) {
+		struct follow *f = slot->value;
+
+		if (!f->has_streamed)
+			check_silent_leader(f);
+		f->has_streamed = false;
+	}
 	timer_after_ms(s->env, &s->contact_timer, TICK_MS);
 }
 

@@ -22,6 +22,7 @@
 #include "broker/shard/base/shard.h"
 #include "kafka/fetch.h"
 #include "kafka/list_offsets.h"
+#include "kafka/weir_replicate.h"
 
 #define PARTITION_REST_MIN_MS 2 /* doubled before the first rest */
 #define THROTTLED_MS_MAX 500
@@ -62,7 +63,7 @@ void follow_start(struct partition *p, int32_t leader)
 	me->state = FOLLOW_FETCHING;
 	me->needs_range = false;
 	me->rest_ms = PARTITION_REST_MIN_MS;
-	me->since = f->n_asked + 1;
+	follow_drop_responses(p);
 	me->is_urgent = true;
 	follow_note_change(p);
 	follow_ask_more(f);
@@ -90,10 +91,23 @@ void follow_refresh_brokers(struct shard *s)
 		peer_retry_now(((struct follow *)slot->value)->remote);
 }
 
+/* Never 0, and from a random start, so that no token of an earlier process matches. */
+static int64_t draw_stream_token(struct shard *s)
+{
+	return (int64_t)((s->follows.seed >> 2) + ++s->n_stream_tokens);
+}
+
+/* A stream is confirmed at once, which would not wait for a sync. */
 void follow_drop_responses(struct partition *p)
 {
-	if (p->follow.at)
-		p->follow.since = p->follow.at->n_asked + 1;
+	const struct follow *f = p->follow.at;
+
+	if (!f)
+		return;
+	p->follow.since = f->n_asked + 1;
+	p->follow.stream_token = 0;
+	if (!f->is_synced && p->shard->broker->conf->streams_replicas)
+		p->follow.stream_token = draw_stream_token(p->shard);
 }
 
 void follow_report_space(struct shard *s)
@@ -302,6 +316,32 @@ static void resume_member(struct append_waiter *w, struct str records)
 	follow_ask_more(f);
 	if (p->follow.state == FOLLOW_BACKOFF && !p->follow.held)
 		set_timer(f);
+}
+
+bool follow_store_streamed(struct partition *p, const struct weir_replicate_request_partition *in)
+{
+	struct fetch_response_partition r = { .high_watermark = in->high_watermark,
+					      .log_start_offset = -1,
+					      .diverging_epoch = { EPOCH_NONE, OFFSET_NONE } };
+	struct follow *f = p->follow.at;
+
+	if (p->follow.state != FOLLOW_FETCHING || in->token == 0 ||
+	    in->token != p->follow.stream_token || in->base_offset > p->replica.log_end)
+		return false;
+	if (in->end_offset > p->replica.log_end)
+		r.records = in->records;
+	f->has_streamed = f->is_working = true;
+	apply_response(f, p, p->follow.since, &r);
+	f->is_working = false;
+	if (f->is_over) {
+		follow_free(f);
+		return false;
+	}
+	if (p->follow.state == FOLLOW_FETCHING && p->replica.log_end >= in->end_offset)
+		return true;
+	follow_ask_more(f);
+	set_timer(f);
+	return false;
 }
 
 /* The other members may have waited for its flush. */

@@ -10,6 +10,8 @@
  *   any failure -> RESTING (10 ms, doubling to 1 s) -> DIALLING
  *   a leader that says nothing counts as one (ANSWER_MS)
  *
+ * The leader may send small batches ahead of the fetches (stream.h).
+ *
  * Divergence is found by the leader, from the epoch of our last record in each fetch; the answer
  * is worked in follow_apply.c.  Sessions: KIP-227; divergence: KIP-595. */
 #pragma once
@@ -20,6 +22,9 @@ void follow_start(struct partition *, int32_t leader);
 void follow_stop(struct partition *);
 /* Its position has changed: responses to the requests that are in flight are ignored. */
 void follow_drop_responses(struct partition *);
+struct weir_replicate_request_partition;
+/* Applies one partition of a leader's stream (stream.h).  True: the log has all of it. */
+bool follow_store_streamed(struct partition *, const struct weir_replicate_request_partition *);
 void follow_pause(struct partition *);   /* until its disk responds again */
 void follow_flushed(struct partition *); /* more of its log is on the device */
 void follow_report_start(struct partition *); /* a new log start is durable: tell the leader */

@@ -32,6 +32,7 @@ struct follow {
 	struct shard *shard;
 	int32_t broker;
 	bool is_synced; /* of partitions with flush.ack=fsync */
+	bool has_streamed; /* the leader, since the last tick of contact.c */
 	struct fetch_linger linger;
 	struct peer_client *remote;
 	struct timer timer; /* partitions whose backoff is over */

@@ -134,7 +134,7 @@ void append_call_work(struct call *call)
 static void append_one(struct append_call *c, struct append_op *op)
 {
 	struct shard *s = c->call.to;
-	struct partition *p = partition_find(s, op->topic_id, op->partition);
+	struct partition *p = partition_find_for_append(s, op->topic_id, op->partition);
 	struct order_answer order = { .verdict = ORDER_REFUSED };
 	struct validate_result r;
 
@@ -496,7 +496,7 @@ static enum err write_batch(struct partition *p, struct validate_result *r,
 	partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
 						   .now_ms = env_mono_ms(p->shard->env),
 						   .appended = { plog_end(p->log), -1, -1 } });
-	read_wake(p, READ_MOVED);
+	read_wake(p, READ_APPENDED);
 	persist_epochs(p); /* with the first record; see persist_is_saved */
 	flushing_due(p);
 	return ERR_OK;

@@ -391,7 +391,7 @@ bool cold_read_reload(struct shard *s, const struct plog_read *span,
 {
 	struct reload *r;
 
-	if (span->n == 0 || !cold_read_is_old(span, env_mono_us(s->env)) ||
+	if (!span->file || !cold_read_is_old(span, env_mono_us(s->env)) ||
 	    !span->file->ops->is_warm || span->file->ops->is_warm(span->file, span->at, span->n))
 		return false;
 	r = mem_alloc(sizeof(*r));

@@ -42,7 +42,7 @@ enum err partition_append_internal(struct partition *p, uint8_t *at, size_t n, i
 	partition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
 						   .now_ms = env_mono_ms(p->shard->env),
 						   .appended = { plog_end(p->log), -1, -1 } });
-	read_wake(p, READ_MOVED);
+	read_wake(p, READ_APPENDED);
 	persist_epochs(p);
 	flushing_due(p);
 	return ERR_OK;

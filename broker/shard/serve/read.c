@@ -21,7 +21,8 @@
 #include "broker/shard/dirs/space.h"
 #include "common/base/mark.h"
 
-#define PRODUCERS_MAX 10000 /* about 1 MB, at most 3 */
+#define PRODUCERS_MAX 10000    /* about 1 MB, at most 3 */
+#define COPIED_BYTES_MAX 65536 /* of one call: no queue limit counts these copies */
 
 static void work(struct call *);
 static void go_back(struct read_call *);
@@ -58,7 +59,7 @@ static void work(struct call *call)
 {
 	struct read_call *c = CONTAINER_OF(call, struct read_call, call);
 
-	read_all(c, false);
+	read_all(c, c->is_sparse);
 	c->stage = READ_AGAIN;
 	if (c->found != READ_LITTLE || !c->may_wait)
 		go_back(c);
@@ -86,14 +87,14 @@ static void go_back(struct read_call *c)
 	struct counts *counts = &c->call.to->counts;
 
 	for (struct read_op *op = c->ops; op; op = op->next) {
-		if (!c->is_counted)
+		if (!op->is_counted)
 			counts_add(counts, op->counts, COUNT_ASKED_OUT, 1);
+		op->is_counted = true;
 		if (op->error != KERR_NONE)
 			counts_add(counts, op->counts, COUNT_REFUSED_OUT, 1);
 		else if (op->data.n > op->n_counted)
 			count_bytes(c, op);
 	}
-	c->is_counted = true;
 	call_return(&c->call);
 }
 
@@ -101,6 +102,8 @@ void read_op_release(struct read_op *op)
 {
 	file_put(op->data.file);
 	op->data = (struct plog_read){ 0 };
+	buf_put(op->cached);
+	op->cached = NULL;
 	mem_free(op->aborted);
 	op->aborted = NULL;
 	op->n_aborted = 0;
@@ -204,42 +207,34 @@ static void wait_for_disk(struct read_op *op, const struct partition *p)
 	op->is_cold = op->has_more = op->error == KERR_NONE;
 }
 
-static void read_one(struct read_call *c, struct read_op *op, bool min_one, int64_t budget)
+/* A follower that catches up copies the files, segment by segment. */
+static bool read_cached(struct read_call *c, struct read_op *op, const struct partition *p,
+			int64_t bound, int64_t max)
 {
-	struct partition *p = partition_find(c->call.to, op->topic_id, op->partition);
-	struct replica *r;
+	struct shard *s = p->shard;
+	struct tail_span span;
 
-	op->high_watermark = op->last_stable = op->log_start = -1;
-	op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
-	op->leader = op->leader_epoch_now = op->preferred_replica = -1;
-	op->has_more = op->has_rest = op->is_cold = false;
-	op->counts = p ? p->counts : NULL;
-	op->overcounted = p ? &p->overcounted[c->replica >= 0] : NULL;
-	op->load = p && c->replica < 0 && partition_is_leader(p) ? &p->load : NULL;
-	if (p)
-		(void)partition_fail_if_lost(p); /* check says so */
-	if ((op->error = check(c, op, p)) != KERR_NONE)
-		return;
-	r = &p->replica;
-	if (op->last_fetched_epoch >= 0 && diverges(op, p)) {
-		tell_divergence(c, op, p);
-		return;
-	}
-	if (op->error == KERR_NONE && (op->offset < r->log_start || op->offset > r->log_end))
-		op->error = KERR_OFFSET_OUT_OF_RANGE;
-	if (op->error != KERR_NONE)
-		return;
-	if (c->stage == READ_FIRST && c->replica >= 0 && op->leader_epoch == r->leader_epoch)
-		count_fetch(c, op, p);
-	if (c->replica >= 0 && lacks_producers(op, p))
-		producer_sync_give(p, op, &c->producers_room);
-	if (c->committed_only && !know_transactions(op, p))
-		return;
-	int64_t bound = read_bound(c, p);
-	tell_offsets(op, p);
-	if (redirect_consumer(c, op, p))
-		return;
-	int64_t max = i64_min(op->max_bytes, budget);
+	if (!c->is_tailing || c->copied_bytes > COPIED_BYTES_MAX ||
+	    (c->replica >= 0 && !partition_is_in_sync(p, c->replica)))
+		return false;
+	if (!tail_cache_find(&s->tail, p->tail, op->offset, bound, &span) || span.bytes > max)
+		return false;
+	c->copied_bytes += span.bytes;
+	op->cached = buf_new(s->env->bufs, (size_t)span.bytes);
+	tail_cache_copy(&s->tail, &span, op->cached->at);
+	op->data = (struct plog_read){ .n = span.bytes,
+				       .first_offset = op->offset,
+				       .next_offset = span.next_offset };
+	return true;
+}
+
+static void read_records(struct read_call *c, struct read_op *op, struct partition *p, bool min_one,
+			 int64_t budget)
+{
+	const struct replica *r = &p->replica;
+	int64_t bound = read_bound(c, p), max = i64_min(op->max_bytes, budget);
+	enum err e = ERR_OK;
+
 	op->has_more = op->has_rest = op->offset < bound;
 	if (op->is_full && replica_withholds(r, c->replica))
 		return;
@@ -247,8 +242,9 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 		return;
 	if ((op->error = scrubbing_admits(p, op->offset, &bound)) != KERR_NONE)
 		return;
-	enum err e = (c->replica >= 0 ? plog_read : plog_read_records)(p->log, op->offset, bound,
-								       max, min_one, &op->data);
+	if (!read_cached(c, op, p, bound, max))
+		e = (c->replica >= 0 ? plog_read : plog_read_records)(p->log, op->offset, bound,
+								      max, min_one, &op->data);
 	op->has_rest = op->data.n == 0 || op->data.next_offset < bound;
 	op->has_holes = c->replica >= 0 && plog_has_holes(p->log);
 	op->tombstones_removed_to = i64_min(p->reconcile.tombstones_removed_to, r->high_watermark);
@@ -269,6 +265,48 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 		partition_fail(p, e);
 	else if (c->replica >= 0 && op->data.n > 0)
 		charge_throttles(c, op, p);
+}
+
+static void read_one(struct read_call *c, struct read_op *op, bool min_one, int64_t budget)
+{
+	struct partition *p = partition_find(c->call.to, op->topic_id, op->partition);
+	struct replica *r;
+
+	op->high_watermark = op->last_stable = op->log_start = -1;
+	op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
+	op->leader = op->leader_epoch_now = op->preferred_replica = -1;
+	op->has_more = op->has_rest = op->is_cold = op->is_streamed = false;
+	op->counts = p ? p->counts : NULL;
+	op->overcounted = p ? &p->overcounted[c->replica >= 0] : NULL;
+	op->load = p && c->replica < 0 && partition_is_leader(p) ? &p->load : NULL;
+	if (p)
+		(void)partition_fail_if_lost(p); /* check says so */
+	if ((op->error = check(c, op, p)) != KERR_NONE)
+		return;
+	r = &p->replica;
+	if (c->replica >= 0)
+		stream_update_fetch(p, c, op);
+	if (op->last_fetched_epoch >= 0 && diverges(op, p)) {
+		tell_divergence(c, op, p);
+		return;
+	}
+	if (op->error == KERR_NONE && (op->offset < r->log_start || op->offset > r->log_end))
+		op->error = KERR_OFFSET_OUT_OF_RANGE;
+	if (op->error != KERR_NONE)
+		return;
+	if (c->stage == READ_FIRST && c->replica >= 0 && op->leader_epoch == r->leader_epoch)
+		count_fetch(c, op, p);
+	if (c->replica >= 0 && lacks_producers(op, p))
+		producer_sync_give(p, op, &c->producers_room);
+	op->is_streamed = c->replica >= 0 && stream_take_fetch(p, c, op);
+	if (c->subscribes && !op->is_streamed)
+		read_notice_subscribe(p, c->replica >= 0 ? READER_FOLLOWER : READER_CONSUMER,
+				      c->call.from);
+	if (c->committed_only && !know_transactions(op, p))
+		return;
+	tell_offsets(op, p);
+	if (!op->is_streamed && !redirect_consumer(c, op, p))
+		read_records(c, op, p, min_one, budget);
 }
 
 static void charge_throttles(const struct read_call *c, const struct read_op *op,
@@ -416,10 +454,7 @@ void read_ready(struct shard *s)
 	}
 	while ((c = LIST_FIRST(&now, struct read_call, ready))) {
 		read_unpark(c);
-		bool is_blind = c->gather && !c->gather(c);
 		read_all(c, true);
-		if (is_blind)
-			c->found = READ_URGENT;
 		if (c->found != READ_LITTLE)
 			go_back(c);
 		else

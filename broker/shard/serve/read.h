@@ -6,6 +6,7 @@
  * back when the partitions that moved have been read again and that is enough, or when the asker
  * sends read_call_cancel.  Watches are one-shot and looked at once per turn of the loop
  * (shard_ready), so a burst of appends makes one answer.
+ * A sparse fetch subscribes to its partitions instead (read_notice.h).
  * Fencing by leader epoch: KIP-320; diverging epochs: KIP-595. */
 #pragma once
 #include "broker/core/partition/epoch_cache.h"
@@ -17,9 +18,10 @@ struct partition;
 struct read_call;
 enum read_wake {
 	READ_ASLEEP,
-	READ_MOVED, /* the log end or the high watermark */
+	READ_APPENDED, /* only followers can read more */
+	READ_MOVED, /* the high watermark, the log start, or a reason to hold records back */
 	READ_NEWS,  /* a follower shall hear of the high watermark */
-	READ_LOST,  /* leadership, epoch, the partition itself */
+	READ_LOST,  /* leadership, epoch, stream, the partition itself */
 };
 struct read_op {
 	struct read_op *next; /* of the call */
@@ -29,6 +31,7 @@ struct read_op {
 	int32_t leader_epoch, last_fetched_epoch, max_bytes;
 	int64_t offset, log_start_of_follower;
 	int64_t producers_from; /* producer_sync.h */
+	int64_t stream_token;   /* stream.h */
 	bool is_full;           /* the follower's disk is (space.h) */
 	bool wants_news; /* a follower with a session: it shall know high watermark and log start */
 	int64_t told_high_watermark, told_log_start; /* what it was told last; -1: nothing yet */
@@ -41,16 +44,19 @@ struct read_op {
 	int32_t leader, leader_epoch_now;
 	int32_t preferred_replica; /* the follower from which the consumer should read; -1: none */
 	struct plog_read data; /* a reference to the file, the asker's to put */
+	struct buf *cached; /* has the bytes of `data` instead of a file, or NULL */
 	struct fetch_response_producers *producers; /* heap, likewise; NULL: none */
 	int64_t tombstones_removed_to; /* with has_holes: see reconcile.h */
 	bool has_holes; /* for a follower: offsets may be missing between batches */
 	bool has_more;  /* there are records behind `offset`, whether or not it was given any */
 	bool has_rest;  /* there are records behind `data` */
 	bool is_cold;   /* its records are being loaded, or its log is lent (cold_read.h) */
+	bool is_streamed; /* a stream carries its records and its high watermark */
 	int64_t granted; /* bytes of `data` that the response has room for */
 	struct metric *counts; /* the topic's; NULL: it is not here */
 	int64_t *overcounted;  /* the partition's, likewise */
 	struct load_meter *load; /* the same; NULL unless a consumer reads from the leader */
+	bool is_counted;       /* it has returned before */
 	int64_t n_counted;     /* bytes that earlier returns of the call have counted */
 	/* while parked */
 	struct list watch;
@@ -81,25 +87,24 @@ struct read_call {
 	const int32_t *nearby;   /* the brokers in that rack that it can reach */
 	int32_t n_nearby;
 	bool may_wait;
+	bool subscribes; /* to the next change of each partition (read_notice.h) */
+	bool is_sparse;  /* only woken ops are read; the request waits for notices instead */
+	bool is_tailing; /* it has waited or continues a session, so it may use the tail cache */
 	bool ends_soon; /* its timeout brings a new high watermark early enough */
 	bool is_only;    /* no other shard reads for this fetch */
-	bool is_counted; /* it has returned before */
 	int64_t bytes_max, threshold, bytes;
 	int64_t bytes_home; /* `bytes` at its last return; the requesting shard's field */
 	int64_t disk_wait_us;  /* for how long any of its ops was cold */
 	const struct read_op *last_cold; /* or NULL */
 	int64_t cold_since_us; /* of the last reading; 0: no op was cold */
 	bool waits_for_disk;   /* it returns when a cold op has been read, even without records */
+	int32_t copied_bytes; /* from the tail cache, in all its readings */
 	int32_t producers_room; /* how many one answer may still tell of */
 	enum read_found found;
 	enum read_stage stage;
 	enum read_trip trip;
 	struct list ready;
 	void (*cancelled)(struct read_call *); /* on the asker: the cancel mail is back */
-	/* Of an asker on this very shard who left out partitions that stood still; else NULL.  It
-	 * adds ops, as woken, for what stirred since *seen.  False: it cannot, answer now. */
-	bool (*gather)(struct read_call *);
-	const uint64_t *seen;
 	void *arg;
 };
 
@@ -108,7 +113,9 @@ void read_call_home(struct read_call *); /* first of all in its `done` */
 /* The asker wants the call back now; it comes back as usual, and
  * `cancelled` runs after that. */
 void read_call_cancel(struct read_call *);
-void read_op_release(struct read_op *); /* drops the file and the producers */
+void read_op_release(struct read_op *); /* drops the records and the producers */
+/* Does its follower need a response even without records? */
+bool read_op_has_news(const struct read_op *, int64_t high_watermark, int64_t log_start);
 
 /* read_limit.c: the room that is left in a response. */
 struct read_budget {

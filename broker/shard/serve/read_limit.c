@@ -58,7 +58,10 @@ static void shorten_read(const struct read_call *c, struct read_op *op)
 	if (p)
 		p->overcounted[c->replica >= 0] += op->data.n - data.n;
 	file_put(op->data.file);
+	buf_put(op->cached);
+	op->cached = NULL;
 	op->data = data;
+	op->has_rest = true;
 	for (int32_t i = 0; i < op->n_aborted; i++)
 		if (data.n > 0 && op->aborted[i].first_offset < data.next_offset)
 			op->aborted[n_kept++] = op->aborted[i];

@@ -14,12 +14,20 @@ int64_t read_bound(const struct read_call *c, const struct partition *p)
 /* A follower that becomes the leader should know what is committed, so it is told within some
  * milliseconds even when there is nothing else to tell.  DeleteRecords waits until it knows the
  * log's start. */
+bool read_op_has_news(const struct read_op *op, int64_t high_watermark, int64_t log_start)
+{
+	return op->wants_news && (op->told_log_start != log_start ||
+				  (op->told_high_watermark != high_watermark && !op->is_streamed));
+}
+
 static bool lacks_news(const struct read_op *op)
 {
-	const struct replica *r = &op->at->replica;
+	return read_op_has_news(op, op->at->replica.high_watermark, op->at->replica.log_start);
+}
 
-	return op->wants_news &&
-	       (op->told_high_watermark != r->high_watermark || op->told_log_start != r->log_start);
+static bool can_read_more(const struct read_op *op)
+{
+	return !op->is_streamed && op->offset < read_bound(op->call, op->at);
 }
 
 static void make_ready(struct read_call *c)
@@ -33,15 +41,16 @@ static void make_ready(struct read_call *c)
  * to a partition that this call has looked at already, and did not watch yet. */
 static bool has_missed(const struct read_op *op)
 {
-	return !op->has_more && op->offset < read_bound(op->call, op->at);
+	return !op->has_more && can_read_more(op);
 }
 
 void read_park(struct read_call *c)
 {
-	bool has_news = c->gather && *c->seen != c->call.to->changed.n;
+	bool has_news = false;
 
 	ASSERT(c->stage == READ_AGAIN);
 	c->stage = READ_PARKED;
+	c->is_tailing = true;
 	list_init(&c->ready);
 	for (struct read_op *op = c->ops; op; op = op->next) {
 		op->at = partition_find(c->call.to, op->topic_id, op->partition);
@@ -58,8 +67,6 @@ void read_park(struct read_call *c)
 	}
 	if (has_news)
 		make_ready(c);
-	else if (c->gather)
-		list_push_back(&c->call.to->gatherers, &c->ready);
 }
 
 void read_unpark(struct read_call *c)
@@ -73,17 +80,10 @@ void read_unpark(struct read_call *c)
 	}
 }
 
-static void stir(const struct partition *p)
-{
-	struct read_call *c;
-
-	changed_note(&p->shard->changed, p->topic_id, p->number);
-	while ((c = LIST_FIRST(&p->shard->gatherers, struct read_call, ready)))
-		make_ready(c);
-}
-
 void read_wake_cold(struct partition *p)
 {
+	read_notice_publish(p, READER_CONSUMER);
+	read_notice_publish(p, READER_FOLLOWER);
 	LIST_FOR (op, &p->watches, struct read_op, watch) {
 		if (!op->is_cold)
 			continue;
@@ -96,12 +96,14 @@ void read_wake_cold(struct partition *p)
 /* Only watches that the news concerns: a consumer does not wake for a log end it may not read. */
 void read_wake(struct partition *p, enum read_wake why)
 {
-	if (why == READ_LOST || (why == READ_MOVED && p->replica.role == REPLICA_LEADER))
-		stir(p);
+	if (why == READ_MOVED || why == READ_LOST)
+		read_notice_publish(p, READER_CONSUMER);
+	if (why != READ_NEWS)
+		read_notice_publish(p, READER_FOLLOWER);
 	LIST_FOR (op, &p->watches, struct read_op, watch) {
-		int64_t bound = read_bound(op->call, p);
-		if ((why == READ_MOVED && bound <= op->offset) ||
-		    (why == READ_NEWS && !lacks_news(op)))
+		if (why == READ_MOVED && lacks_news(op))
+			shard_note_hw(p->shard, &p->hw_lagging);
+		if (why == READ_NEWS ? !lacks_news(op) : why != READ_LOST && !can_read_more(op))
 			continue;
 		if (op->woken < why)
 			op->woken = why;

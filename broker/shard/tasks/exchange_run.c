@@ -1,6 +1,7 @@
 /* exchange_run.c - see exchange_run.h. */
 #include "broker/shard/tasks/exchange_run.h"
 
+#include "broker/core/partition/tail_cache.h"
 #include "broker/shard/partition/partition.h"
 
 enum { STEP_BEGIN, STEP_SWITCH, STEP_END };
@@ -33,6 +34,7 @@ static void end_step(struct log_change *c, enum err e)
 {
 	struct exchange_run *r = CONTAINER_OF(c, struct exchange_run, change);
 
+	c->p->tail = TAIL_NONE; /* it may have records that the new segment lacks */
 	if (e || r->step == STEP_END) {
 		r->done(r, e == ERR_CLOSED ? ERR_INVALID : e);
 		return;

@@ -115,6 +115,7 @@ static bool begin_turn(struct shard *s)
 	s->care_retains = take_turn(&s->next_retention_ms, now_ms, conf->retention_check_ms);
 	s->care_forgets = take_turn(&s->next_producers_ms, now_ms, conf->producer_check_ms);
 	open_files_tick(&s->files, files_max(s));
+	tail_cache_expire(&s->tail); /* so that it cannot hide a damaged file for long */
 	if (s->partitions.n > FEW && !s->care_retains && !s->care_forgets &&
 	    !dirs_any_offline(s->broker->dirs) && !take_turn(&s->next_care_ms, now_ms, ASLEEP_MS) &&
 	    care_for_awake(s))

@@ -510,6 +510,7 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("log.trash.retention.ms", "", DYNAMIC),
 	BROKER("replica.fetch.linger.ms", ""),
 	BROKER("replica.fetch.sparse.partitions", ""),
+	BROKER("replica.stream.enable", ""),
 	BROKER("ssl.close.untrusted", ""),
 	BROKER("ssl.crl.location", "", DYNAMIC),
 	BROKER("ssl.kernel.enable", ""),

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "broker/log/journal/log_journal.h"
+#include "broker/shard/replication/stream_priv.h"
 #include "broker/shard/serve/read.h"
 #include "tests/sim/workload/table.h"
 
@@ -95,12 +96,21 @@ static void check_marks_only(struct spot *s)
 	remember(s);
 }
 
+static bool is_served_by_stream(const struct partition *p, const struct read_op *op)
+{
+	const struct stream_member *m = stream_find_member(p, op->call->replica);
+
+	return op->is_streamed && m && !list_empty(&m->in_active) &&
+	       (m->sent == p->replica.log_end ||
+		(!list_empty(&m->in_queue) && !list_empty(&m->stream->unsent)));
+}
+
 /* For one whose offset was deleted meanwhile there are no records, only an error. */
 static void check_sleepers(const struct spot *s)
 {
 	LIST_FOR (op, &s->p->watches, struct read_op, watch)
 		if (!op->woken && !op->has_more && op->offset >= s->p->replica.log_start &&
-		    op->offset < read_bound(op->call, s->p))
+		    op->offset < read_bound(op->call, s->p) && !is_served_by_stream(s->p, op))
 			spot_broken(s, 62, "one waits at %lld and may read up to %lld",
 				    (long long)op->offset, (long long)read_bound(op->call, s->p));
 }
