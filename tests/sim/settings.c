@@ -47,6 +47,8 @@ static const struct field fields[] = {
 	  "yes: log.flush.ack=fsync, a replica counts when its disk has the records" },
 	{ "sparse", FIELD_FLAG, AT(is_sparse), 0, 1,
 	  "yes: leaders skip idle partitions, as they do when they have many" },
+	{ "streams", FIELD_FLAG, AT(has_streams), 0, 1,
+	  "no: replica.stream.enable=false, followers get all records by fetches" },
 	{ "secret", FIELD_FLAG, AT(has_secret), 0, 1,
 	  "yes: brokers and controllers have a cluster.secret.file" },
 	{ "balancer", FIELD_FLAG, AT(has_balancer), 0, 1,

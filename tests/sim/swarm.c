@@ -208,7 +208,8 @@ static void draw_synced(struct swarm *s, uint64_t seed)
 	prng_seed(p, seed ^ 0xf5c);
 	s->is_synced = prng_chance(p, 1, 4);
 	s->every_us[FAULT_DARK] = s->is_synced ? maybe(p, SECOND) : 0;
-	s->is_sparse = s->is_synced && seed % 2 == 1;
+	s->is_sparse = seed % 2 == 1;
+	s->has_streams = seed % 5 != 0;
 }
 
 static void draw_tables(struct swarm *s, uint64_t seed)
@@ -239,7 +240,7 @@ void swarm_plain(struct swarm *s)
 	s->members = s->writers = s->share_consumers = s->keys = 0;
 	s->has_secret = false;
 	s->have_files_differing = false;
-	s->is_synced = s->is_sparse = false;
+	s->is_synced = s->is_sparse = s->has_streams = false;
 	s->n_conf = 0;
 }
 
@@ -275,6 +276,8 @@ static void set_up_broker(const struct swarm *s, struct sim_node *n)
 	sim_node_option(n, "log.journal.bytes=65536"); /* so that it wraps */
 	if (s->is_sparse)
 		sim_node_option(n, "replica.fetch.sparse.partitions=1");
+	if (!s->has_streams)
+		sim_node_option(n, "replica.stream.enable=false");
 	sim_node_log_dirs(n, s->log_dirs);
 	sim_node_option(n, "log.index.interval.bytes=1024");
 	sim_node_option(n, "log.retention.check.interval.ms=500");

@@ -26,7 +26,8 @@ struct swarm {
 	bool is_unclean;
 	bool have_files_differing; /* the brokers', in retention */
 	bool is_synced;         /* flush.ack=fsync */
-	bool is_sparse;         /* followers' fetches, however few partitions they have */
+	bool is_sparse;         /* fetch sessions, however few partitions they have */
+	bool has_streams;       /* replica.stream.enable */
 	int64_t heartbeat_ms, session_ms, lag_ms, roll_ms, retention_ms;
 	int64_t patience_ms, snapshot_bytes; /* of controllers */
 	int64_t latency_us, jitter_us, turn_us, job_us;

@@ -270,7 +270,7 @@ mutant start_keeps_what_moved_away broker/shard/shard_image.c \
 	's/\tif \(!was\)\n\t\tremove_moved\(s, evidence\);\n/\t(void)remove_moved;\n/'
 by scene/a_leader_slows_only_who_catches_up
 mutant throttle_slows_those_in_sync_KIP_73 broker/shard/partition/partition.c \
-	's/return is_named && !is_in_sync\(p, follower\);/return is_named;/'
+	's/return is_named && !partition_is_in_sync\(p, follower\);/return is_named;/'
 by scene/a_leader_slows_only_who_catches_up
 mutant leader_minds_no_throttle_KIP_73 broker/shard/serve/read.c \
 	's/if \(rate != THROTTLE_NONE &&/if (false \&\&/'
@@ -414,6 +414,7 @@ mutant votes_of_the_living_are_taken controller/core/raft/raft_voters.c \
 
 # ---- Fetch responses
 . tests/sim/mutants/mutants_fetch.sh
+. tests/sim/mutants/mutants_streams.sh
 
 . tests/sim/mutants/mutants_trash.sh
 . tests/sim/mutants/mutants_mirror.sh
@@ -441,7 +442,7 @@ mutant a_power_failure_closes_connections broker/shard/replication/succession.c 
 
 # ---- sparse fetches
 by scene/a_partition_that_was_passed_over_is_fetched_when_it_stirs
-mutant a_stir_wakes_nobody broker/shard/serve/read_watch.c 's/else if \(c->gather\)/else if (false)/'
+mutant a_stir_wakes_nobody broker/shard/serve/read_watch.c 's/if \(why != READ_NEWS\)/if (false)/'
 mutant a_fetch_misses_what_it_set_off broker/shard/serve/read_watch.c 's/if \(has_missed\(op\)\)/if (false)/'
 
 # ---- scrubbing

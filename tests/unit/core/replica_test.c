@@ -141,6 +141,69 @@ TEST(a_follower_that_left_the_isr_joins_only_after_it_has_stored_more)
 	EXPECT(fx.propose_isr && fx.isr == 3);
 }
 
+static void confirm_stored(struct replica *r, int32_t peer, int64_t broker_epoch, int64_t offset,
+			   int64_t sent_ms)
+{
+	step(r, (struct replica_event){ .kind = REPLICA_EV_STORED_BY,
+					.now_ms = sent_ms + 500,
+					.stored = { peer, broker_epoch, offset, sent_ms } });
+}
+
+TEST(overlapping_stream_requests_keep_a_follower_in_the_isr)
+{
+	struct replica r = leader_of_three();
+	int64_t sent_ms = 1000;
+
+	for (int64_t end = 2; end < 100; end++) {
+		sent_ms += LAG / 10;
+		append(&r, end);
+		confirm_stored(&r, 2, 102, end - 1, sent_ms);
+		EXPECT(!fx.hw_moved);
+		confirm_stored(&r, 3, 103, end - 1, sent_ms);
+		EXPECT_EQ(r.high_watermark, end - 1);
+		tick(&r, sent_ms + 500);
+		EXPECT(!fx.propose_isr);
+	}
+	tick(&r, sent_ms + LAG + 1); /* the lag counts from the request, not from its response */
+	EXPECT(fx.propose_isr && fx.isr == 1);
+}
+
+TEST(a_late_stream_response_takes_nothing_back)
+{
+	struct replica r = leader_of_three();
+
+	append(&r, 10);
+	fetched(&r, 2, 10, 2000);
+	confirm_stored(&r, 2, 102, 5, 1500);
+	EXPECT_EQ(replica_peer_of(&r, 2)->log_end, 10);
+	EXPECT_EQ(replica_peer_of(&r, 2)->caught_up_ms, 2000);
+}
+
+TEST(a_stream_response_of_a_stale_or_unassigned_broker_is_ignored)
+{
+	struct replica r = leader_of_three();
+
+	append(&r, 10);
+	fetched(&r, 2, 10, 1000);
+	confirm_stored(&r, 3, 102, 10, 1000);
+	confirm_stored(&r, 4, 104, 10, 1000);
+	EXPECT_EQ(r.high_watermark, 0);
+	confirm_stored(&r, 3, 103, 10, 1000);
+	EXPECT_EQ(r.high_watermark, 10);
+}
+
+TEST(only_a_fetch_brings_a_streamed_follower_back_into_the_isr)
+{
+	struct replica r = leader_of_three();
+
+	assign(&r, 1000, (struct given){ 1, 5, 11, { 1, 2 }, false });
+	append(&r, 10);
+	confirm_stored(&r, 3, 103, 10, 1000);
+	EXPECT(!fx.propose_isr && replica_peer_of(&r, 3)->log_end < 10);
+	fetched(&r, 3, 10, 2000);
+	EXPECT(fx.propose_isr && fx.isr == 7);
+}
+
 TEST(hw_waits_for_slowest_isr_member)
 {
 	struct replica r = leader_of_three();

@@ -48,7 +48,8 @@ extern const struct scene recovery_scenes[], min_isr_scenes[], election_scenes[]
 	producer_scenes[], compaction_scenes[], group_scenes[], transaction_scenes[],
 	power_scenes[], restore_scenes[], offset_scenes[], clock_scenes[], full_disk_scenes[];
 extern const struct scene history_scenes[], isolation_scenes[], share_scenes[], load_scenes[],
-	journal_scenes[], missing_dir_scenes[], health_scenes[];
+	journal_scenes[], missing_dir_scenes[], health_scenes[], stream_scenes[],
+	sparse_scenes[];
 
 bool scene_is(const char *name); /* one of them, "@7" or not behind it */
 void scene_play(const char *name, bool is_loud);
@@ -83,6 +84,7 @@ void delete_below(struct stage *, int64_t offset);
 void begin_delete_below(struct stage *, int64_t offset); /* does not wait */
 void replace_topic(struct stage *); /* by another one of the same name */
 void reassign(struct stage *, const char *names); /* the first preferred; NULL: as it was */
+void set_topic_config(struct stage *, const char *name, const char *value);
 void set_min_isr(struct stage *, const char *);
 void throttle(struct stage *, const char *side, const char *rate); /* of "leader", "follower" */
 /* A consumer reads that replica from its start to its end, again and again: whatever it is given

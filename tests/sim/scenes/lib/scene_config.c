@@ -15,7 +15,7 @@
 enum { SET, DELETE };
 
 static void throttle_now(void *stage, void *side);
-static void min_isr_now(void *stage, void *min_isr);
+static void send_topic_config(void *stage, void *value);
 static void moves_now(void *stage, void *unused);
 static void fill(struct incremental_alter_configs_request_resource *,
 		 struct incremental_alter_configs_request_config *, const char *name,
@@ -57,13 +57,19 @@ static void throttle_now(void *x, void *side)
 
 void set_min_isr(struct stage *s, const char *min_isr)
 {
-	story_tell(s->cluster->world, "---- min.insync.replicas is %s ----", min_isr);
-	s->is_done = false;
-	actor_do(&s->prompt.machine->actor[0], min_isr_now, s, (void *)(uintptr_t)min_isr);
-	stage_wait(s, is_done, "", "another min.insync.replicas");
+	set_topic_config(s, "min.insync.replicas", min_isr);
 }
 
-static void min_isr_now(void *x, void *min_isr)
+void set_topic_config(struct stage *s, const char *name, const char *value)
+{
+	story_tell(s->cluster->world, "---- %s is %s ----", name, value);
+	s->names = name;
+	s->is_done = false;
+	actor_do(&s->prompt.machine->actor[0], send_topic_config, s, (void *)(uintptr_t)value);
+	stage_wait(s, is_done, name, "another");
+}
+
+static void send_topic_config(void *x, void *value)
 {
 	struct stage *s = x;
 	struct incremental_alter_configs_request q;
@@ -71,7 +77,7 @@ static void min_isr_now(void *x, void *min_isr)
 	struct incremental_alter_configs_request_config config;
 
 	schema_init(&incremental_alter_configs_request_schema, &q);
-	fill(&resource, &config, "min.insync.replicas", min_isr);
+	fill(&resource, &config, s->names, value);
 	resource.resource_type = TOPIC;
 	resource.resource_name = str_of(s->topic->name);
 	q.resources = &resource;

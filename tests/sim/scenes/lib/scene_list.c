@@ -26,6 +26,7 @@ static const struct scene *const tables[] = {
 	share_scenes,      load_scenes,       journal_scenes,      missing_dir_scenes,
 	health_scenes,     slow_scenes,       housekeeping_scenes, task_scenes,
 	slow_disk_scenes,  cold_read_scenes,  discard_scenes,      append_scenes,
+	stream_scenes,     sparse_scenes,
 };
 
 static bool play_in(uint64_t seed, int step, const struct scene *, bool is_loud);

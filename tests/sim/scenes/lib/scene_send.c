@@ -9,7 +9,7 @@
 #include "kafka/elect_leaders.h"
 #include "kafka/produce.h"
 
-#define BATCH_BYTES 256
+#define BATCH_BYTES (256 + PADDING_BYTES_MAX)
 #define ASK_MS 60000
 #define PRODUCER_ID 7 /* of the only idempotent producer on stage */
 
@@ -50,12 +50,12 @@ static void send_now(void *x, void *y)
 {
 	struct stage *s = x;
 	struct client *client = y;
-	uint64_t value = stage_value(s->sent->record);
+	uint64_t value[1 + PADDING_BYTES_MAX / 8] = { stage_value(s->sent->record) };
 	uint8_t bytes[BATCH_BYTES];
 	struct batch_builder b;
 	struct record r = { .timestamp_ms = env_wall_ms(client->env),
 			    .key = { s->sent->record, 1 },
-			    .value = { (const char *)&value, sizeof(value) } };
+			    .value = { (const char *)value, sizeof(*value) + s->padding_bytes } };
 	struct produce_request q;
 	struct produce_request_topic topic;
 	struct produce_request_partition part;

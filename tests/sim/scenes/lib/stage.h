@@ -8,6 +8,7 @@
 #define STEP_US 1000
 #define HOLDS_MAX 8
 #define READ_MAX 64
+#define PADDING_BYTES_MAX 20000
 
 struct sending { /* a record on its way; the memory stays as long as the world */
 	struct sending *next;
@@ -34,6 +35,7 @@ struct stage {
 	struct sending *sent; /* the newest first */
 	int32_t next_sequence; /* -1: what is sent next is of no idempotent producer */
 	int partition;         /* that is sent to */
+	size_t padding_bytes;  /* zeros behind the name in each value that is sent */
 	struct holding holding[HOLDS_MAX];
 	int n_holding;
 	/* what is asked in the client's turn, and its answer */
