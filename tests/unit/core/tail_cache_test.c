@@ -32,9 +32,11 @@ static int draw_below(struct model *m, int n)
 
 static int64_t draw_size(struct model *m)
 {
-	if (draw_below(m, 20) == 0)
-		return (draw_below(m, 2) ? BATCH_HEADER_BYTES : TAIL_BATCH_BYTES_MAX) +
-		       draw_below(m, 2);
+	if (draw_below(m, 20) == 0) {
+		int64_t limit = draw_below(m, 2) ? BATCH_HEADER_BYTES : TAIL_BATCH_BYTES_MAX;
+
+		return limit + draw_below(m, 2);
+	}
 	return BATCH_HEADER_BYTES + 1 + draw_below(m, draw_below(m, 2) ? 200 : 16000);
 }
 
