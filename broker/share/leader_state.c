@@ -228,7 +228,7 @@ static void close_fenced(struct share_leader *l)
 		     "a newer leader has loaded the share partition");
 }
 
-/* A group that was created again may have the same state epoch, but not our leader epoch. */
+/* A group that 0.3.0 created again may have the same state epoch, but not our leader epoch. */
 static void finish_summary(struct share_leader *l)
 {
 	const struct share_state_op *op = &l->op;
@@ -361,7 +361,7 @@ static void send_op(struct share_leader *l, enum share_state_verb verb)
 }
 
 /* Writes and checks alternate when both are wanted.  After a long silence the check comes first,
- * because a group that was created again would accept the write.  Dead letters that wait keep the
+ * because a group that 0.3.0 created again would accept the write.  Waiting dead letters keep the
  * share partition loaded without consumers, so they have to notice a reset or deletion too. */
 static void send_when_ready(struct share_leader *l)
 {

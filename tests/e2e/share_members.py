@@ -216,6 +216,21 @@ def share_partitions_follow_their_topics():
 
 
 @test
+def state_that_is_created_again_never_repeats_an_epoch():
+    with Cluster(1, conf=CONF) as c:
+        t, epochs = create_topic(c, "t", 1), []
+        for restarts in (False, True, False):
+            member = Member(c, "a", "t")
+            wait_for(member.beat, 60, "the partition")
+            epochs += [call_share_coordinator(c, "ReadShareGroupStateSummary", 1, t, [{"partition": 0}])[0]["state_epoch"]]
+            member.leave()
+            expect_eq(delete_group(c), [0], "deleting the group")
+            if restarts:
+                c.restart(1)
+        expect_eq(epochs, sorted(set(epochs)), "the state epochs of three groups with one name")
+
+
+@test
 def administrators_reset_and_delete_only_empty_groups():
     with Cluster(1, conf={**CONF, "offsets.retention.check.interval.ms": 50}) as c:
         t, u = create_topic(c, "t", 3), create_topic(c, "u", 1)

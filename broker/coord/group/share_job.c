@@ -11,6 +11,8 @@
 #include "broker/shard/partition/partition.h"
 #include "common/base/log.h"
 
+#define EPOCH_FLOOR_LIMIT (1 << 30) /* leaves room for the epochs that follow */
+
 struct item {
 	struct share_state_op op; /* its error stays for the rest of the job */
 	struct coord_share_job *job;
@@ -284,6 +286,14 @@ static bool has_progress(const struct item *summary)
 	       (summary->op.start_offset != summary->start_offset || summary->op.n_complete > 0);
 }
 
+/* A deleted group leaves no epoch behind, and its last writes may still arrive.  A new group of
+ * that name must not repeat the epoch, or it would accept them and skip records.  The coordinator's
+ * log outlives both groups and grows faster than their epochs. */
+static int32_t get_epoch_floor(const struct coord_share_job *job)
+{
+	return (int32_t)(coord_get_next_offset(job->group->at) % EPOCH_FLOOR_LIMIT);
+}
+
 /* A leader that rewinds its share partition takes the epoch behind the stored one, so that epoch is
  * skipped: an initialization that repeats the stored epoch has no effect. */
 static void choose_state_epoch(struct coord_share_job *job)
@@ -310,7 +320,8 @@ static void choose_state_epoch(struct coord_share_job *job)
 	if (highest > 0 && highest < INT32_MAX)
 		highest++;
 	if (highest >= 0)
-		job->state_epoch = share_group_raise_epoch(get_core(job), highest);
+		job->state_epoch = share_group_raise_epoch(get_core(job),
+							   i32_max(highest, get_epoch_floor(job)));
 	coord_share_save(job->group, NULL, initialize_partitions);
 }
 
