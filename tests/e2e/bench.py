@@ -280,6 +280,7 @@ def bad_flags_are_refused_before_connecting():
                       "produce --acks 2", "produce --duration 0", "produce --max-bytes 0", "produce t -r 2",
                       "latency --record-size 15", "latency --batch-size 64MiB", "produce -o csv",
                       "app --rate max", "app --acks 0", "app --in-flight 6", "app --record-size 15", "app --producers 0",
+                      "app --linger 5", "app --p99-under 100",
                       "app --compression zip", "app --p99-under 0", "app --backlog 0", "app --backlog 1GB --p99-under 1s",
                       "app --backlog 1GB --subscriptions 0", "app --backlog 1GB --max-bytes 1MB",
                       "app --producers 10000 -p 1000"):

@@ -79,6 +79,20 @@ static bool read_time(struct cli *cli, const char *name, int64_t min_ms, int64_t
 	return false;
 }
 
+/* Kafka's users would mean milliseconds by a bare number, which other flags read as seconds. */
+static bool read_short_time(struct cli *cli, const char *name, int64_t min_ms, int64_t *ms)
+{
+	const char *text = cli_flag(cli, name);
+	double n;
+
+	if (!text)
+		return true;
+	if (parse_f64(str_of(text), &n) || n <= 0)
+		return read_time(cli, name, min_ms, ms);
+	cli_fail(cli, CLI_USAGE, "--%s %s: add a unit, such as ms", name, text);
+	return false;
+}
+
 static bool read_rate(struct cli *cli, struct bench_options *o)
 {
 	const char *text = cli_flag(cli, "rate");
@@ -168,8 +182,8 @@ static int read_app_options(struct cli *cli, struct bench_options *o)
 	if (!read_count(cli, "producers", 10000, &o->producers) ||
 	    !read_count(cli, "consumers", 1000, &o->consumers) ||
 	    !read_number(cli, "subscriptions", 0, 100, &o->subscriptions) ||
-	    !read_time(cli, "linger", 0, &o->linger_ms) || !read_codec(cli, &o->codec) ||
-	    (cli_flag(cli, "p99-under") && !read_time(cli, "p99-under", 1, &o->p99_under_ms)))
+	    !read_short_time(cli, "linger", 0, &o->linger_ms) || !read_codec(cli, &o->codec) ||
+	    !read_short_time(cli, "p99-under", 1, &o->p99_under_ms))
 		return CLI_USAGE;
 	if (backlog && (!parse_size(backlog, &o->backlog_bytes) || o->backlog_bytes < 1 ||
 			o->backlog_bytes > BACKLOG_BYTES_MAX))
