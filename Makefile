@@ -461,7 +461,7 @@ install: all ## programs into $(PREFIX)/bin; weir(1), completions, pages into sh
 	install -d $(DESTDIR)$(COMPAT)
 	install -d $(SHARE)/doc/weir $(UNITS)
 	install -m 644 deploy/configs/*.properties $(SHARE)/doc/weir
-	install -D -m 644 -t $(SHARE)/weir/prometheus deploy/prometheus/alerts.yml deploy/prometheus/prometheus.yml
+	install -D -m 644 -t $(SHARE)/weir/prometheus $(addprefix deploy/prometheus/,alerts.yml kafka_mixin.yml prometheus.yml)
 	install -D -m 644 -t $(SHARE)/weir/grafana deploy/grafana/*.json
 	for f in $(PAGES); do install -D -m 644 $$f $(SHARE)/doc/weir/$$f; done
 	for u in deploy/systemd/*; do sed 's,/usr/,$(PREFIX)/,' $$u >$(UNITS)/$${u##*/}; done

@@ -65,6 +65,15 @@ static void measure_request(struct measured_request *m, const struct req *q, int
 	slow_text_set(&r->client_id, q->head.client_id);
 }
 
+static void count_stages(struct metric_times *stages, const int64_t *us)
+{
+	metric_time(&stages[REQUEST_STAGE_QUEUE], us[REQUEST_QUEUE]);
+	metric_time(&stages[REQUEST_STAGE_LOCAL], us[REQUEST_LOCAL] + us[REQUEST_DISK]);
+	metric_time(&stages[REQUEST_STAGE_REMOTE], us[REQUEST_REMOTE] + us[REQUEST_IDLE]);
+	metric_time(&stages[REQUEST_STAGE_RESPONSE_QUEUE], us[REQUEST_RESPONSE_QUEUE]);
+	metric_time(&stages[REQUEST_STAGE_SEND], us[REQUEST_SEND]);
+}
+
 static void record_request(struct shard *s, struct measured_request *m, int64_t now_us,
 			   bool is_closed)
 {
@@ -74,6 +83,9 @@ static void record_request(struct shard *s, struct measured_request *m, int64_t 
 	metric_add(&s->counts.class_requests[m->class], 1);
 	for (int i = 0; i < REQUEST_PARTS; i++)
 		metric_add(&s->counts.class_us[m->class][i], r->parts_us[i]);
+	if (m->class == CLASS_PRODUCE || m->class == CLASS_FETCH_CONSUMER ||
+	    m->class == CLASS_FETCH_FOLLOWER)
+		count_stages(s->counts.stages[m->class], r->parts_us);
 	if (is_slow(r)) {
 		int64_t wall_ms = env_wall_ms(s->env);
 

@@ -37,6 +37,14 @@ static const char *const class_names[REQUEST_CLASSES] = {
 	[CLASS_REPLICATE] = "WeirReplicate",
 };
 
+static const char *const stage_names[REQUEST_STAGES] = {
+	[REQUEST_STAGE_QUEUE] = "weir_request_queue_seconds",
+	[REQUEST_STAGE_LOCAL] = "weir_request_local_seconds",
+	[REQUEST_STAGE_REMOTE] = "weir_request_remote_seconds",
+	[REQUEST_STAGE_RESPONSE_QUEUE] = "weir_request_response_queue_seconds",
+	[REQUEST_STAGE_SEND] = "weir_request_send_seconds",
+};
+
 struct class_sums {
 	struct prom_label label;
 	int64_t count, us[REQUEST_PARTS];
@@ -72,6 +80,21 @@ static void write_summary(struct writer *w, const struct family *f, const struct
 	prom_sample(w, name, labels, sums->count);
 }
 
+static void write_stage(struct writer *w, const struct broker *b, int stage)
+{
+	prom_family(w, stage_names[stage], "histogram",
+		    "Time of produce and fetch requests in this stage.");
+	for (int k = 0; k < REQUEST_CLASSES; k++) {
+		struct prom_label label = { .name = "request", .text = str_of(class_names[k]) };
+		struct prom_times times = { 0 };
+
+		for (int i = 0; i < b->n_shards; i++)
+			prom_times_add(&times, &b->shards[i]->counts.stages[k][stage]);
+		if (times.count > 0)
+			prom_histogram(w, stage_names[stage], &label, &times);
+	}
+}
+
 void metrics_write_request_parts(struct writer *w, const struct broker *b)
 {
 	const char *disk = "weir_request_disk_seconds_total";
@@ -87,6 +110,8 @@ void metrics_write_request_parts(struct writer *w, const struct broker *b)
 		for (int i = 0; i < n; i++)
 			write_summary(w, &families[f], &used[i]);
 	}
+	for (int stage = 0; stage < REQUEST_STAGES; stage++)
+		write_stage(w, b, stage);
 	prom_family(w, disk, "counter", "Time for which requests waited for this broker's disks.");
 	for (int i = 0; i < n; i++)
 		prom_seconds(w, disk, (struct prom_labels){ &used[i].label, 1 },

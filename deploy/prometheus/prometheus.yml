@@ -8,8 +8,9 @@ scrape_configs:
     static_configs:
       - labels: {cluster: main}
         targets: ["broker-1:9404", "broker-2:9404", "broker-3:9404", "controller-101:9405"]
-    # Labels by which Strimzi's dashboards choose; no Kubernetes is needed for them.
+    # Labels by which Strimzi's dashboards and Grafana's Kafka mixin choose; no Kubernetes is needed for them.
     relabel_configs: &strimzi
+      - {target_label: kafka_cluster, source_labels: [cluster]}
       - {target_label: namespace, replacement: weir}
       - {target_label: container, replacement: kafka}
       - {target_label: strimzi_io_cluster, source_labels: [cluster]}

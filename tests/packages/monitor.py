@@ -2,7 +2,8 @@
 """monitor.py - what deploy/prometheus and deploy/grafana ask for is there, in the samples of a live cluster and in the
 answers of a real Prometheus; and so is what the dashboards ask for that people bring along from Kafka.
 
-BOARDS=DIR: every query of the dashboards in that folder is asked, too: Strimzi's and kafka_exporter's, which no package has."""
+BOARDS=DIR: every query of the dashboards in that folder is asked, too: Strimzi's, kafka_exporter's and those of Grafana's
+Kafka mixin, which no package has."""
 import glob
 import json
 import os
@@ -51,14 +52,20 @@ THEIR_LABELS = 'namespace="weir",container="kafka",strimzi_io_cluster="main",str
 CHOSEN = {"cluster": "main", "strimzi_cluster_name": "main", "kubernetes_namespace": "weir", "instance": "weir", "__rate_interval": "20s"}
 
 
+def adapt_mixin_query(query):
+    """As the manual says: another job, and all instances."""
+    job = 'job="integrations/kafka"'
+    return query.replace(job, 'job=~"weir.*"').replace("$instance", ".+") if job in query else query
+
+
 def queries_of_others():
     found = []
     for path in glob.glob(f"{os.environ['BOARDS']}/*.json") if "BOARDS" in os.environ else ():
         with open(path, encoding="utf-8") as f:
             json.load(f, object_hook=lambda o: found.append(o["expr"]) if o.get("expr") else None)
-    of_kafka = [q for q in found if not re.search(r"\b(jvm|container|kubelet)_", q)]
+    of_kafka = [adapt_mixin_query(q) for q in found if not re.search(r"\b(jvm|container|kubelet)_|zookeeper", q)]
     if found:
-        print(f"{len(of_kafka)} queries of BOARDS; {len(found) - len(of_kafka)} more are about Java and containers")
+        print(f"{len(of_kafka)} queries of BOARDS; {len(found) - len(of_kafka)} more are about Java, containers and ZooKeeper")
     return [*of_kafka, *(f"{name}{{{THEIR_LABELS}}}" for name in ASKED_BY_OTHERS), 'kafka_topic_partitions{instance="weir"}']
 
 
@@ -125,8 +132,12 @@ def dashboards_show_values():
         give_news(c)
         add_share_group(c)
         at = f"127.0.0.1:{free_base_port()}"
+        c.weir("topics", "consume", "orders")
+        with open(f"{RULES}/kafka_mixin.yml", encoding="utf-8") as f, open(f"{d}/mixin.yml", "w", encoding="utf-8") as hurried:
+            mixin = f.read()
+            hurried.write(mixin.replace("interval: 15s", "interval: 1s"))
         with open(f"{d}/conf.yml", "w", encoding="utf-8") as f:
-            f.write(config(c, f"{RULES}/alerts.yml"))
+            f.write(config(c, f"{RULES}/alerts.yml, {d}/mixin.yml"))
         with open(f"{d}/log", "wb") as log:
             p = subprocess.Popen([prometheus, f"--config.file={d}/conf.yml", f"--storage.tsdb.path={d}/data",
                                   f"--web.listen-address={at}"], stdout=log, stderr=log)
@@ -140,6 +151,10 @@ def dashboards_show_values():
                 return None
 
         empty = [re.sub(r"\$(\w+)", lambda m: CHOSEN.get(m.group(1), ".+"), q) for q in sum(dashboards().values(), queries_of_others())]
+        empty += [f'{name}{{kafka_cluster="main"}}' for name in re.findall(r"record: (\w+)", mixin)]
+        empty += ['sum(kafka_server_brokertopicmetrics_messagesinpersec{topic!~"__.*"}) == 20',
+                  "sum(kafka_server_kafkaserver_brokerstate) == 9",
+                  'kafka_network_requestmetrics_remotetimems{request="FetchFollower",quantile="0.95"} > 0']
 
         def all_have_values():
             empty[:] = [q for q in empty if not ask(q)]

@@ -13,6 +13,15 @@ enum request_part {
 	REQUEST_IDLE, /* intended, such as a long poll: the only part that is no delay */
 	REQUEST_PARTS
 };
+/* The parts as Kafka groups them; each stage has a histogram. */
+enum request_stage {
+	REQUEST_STAGE_QUEUE,
+	REQUEST_STAGE_LOCAL,
+	REQUEST_STAGE_REMOTE,
+	REQUEST_STAGE_RESPONSE_QUEUE,
+	REQUEST_STAGE_SEND,
+	REQUEST_STAGES
+};
 /* The requests that have metrics of their own. */
 enum request_class {
 	CLASS_OTHER,

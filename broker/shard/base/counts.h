@@ -29,6 +29,7 @@ struct counts {
 	/* by place in kafka_apis, until they are answered */
 	struct metric_times requests[KAFKA_APIS];
 	struct metric class_requests[REQUEST_CLASSES], class_us[REQUEST_CLASSES][REQUEST_PARTS];
+	struct metric_times stages[REQUEST_CLASSES][REQUEST_STAGES];
 	struct metric_times commits;             /* acks=all: from the append until all have it */
 	struct metric connections;               /* now */
 	struct metric follower_fetches;          /* and responses to streams: isolation.h */
