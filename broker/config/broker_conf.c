@@ -80,7 +80,8 @@ static const struct conf_row rows[] = {
 	     "the listener whose certificate and ssl.* options http.listener uses for HTTPS; empty "
 	     "means plain HTTP"),
 	BOOL("http.actions.enable", http_actions, "false",
-	     "the console may elect leaders, unfence brokers, set topic configs and reset offsets"),
+	     "the console may elect leaders, unfence brokers, create and configure topics, produce "
+	     "records and reset offsets"),
 	BOOL("http.messages.enable", http_messages, "true",
 	     "the console shows records to users who may read their topic"),
 	BOOL("http.metrics.public", http_public_metrics, "false",

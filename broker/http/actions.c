@@ -2,12 +2,16 @@
 #include "broker/http/actions.h"
 
 #include "broker/api/forward.h"
+#include "broker/client/authz.h"
+#include "kafka/apis.h"
+#include "kafka/create_topics.h"
 
+#define CREATE_VERSION 7
 #define APPLIED_MS 10000 /* for all brokers to know of it */
 
 static void refuse(struct web_request *v, int32_t code, const char *message)
 {
-	http_say(v->ask, 409, "%s", message && message[0] ? message : kerr_text(code));
+	web_request_refuse(v, code, str_of(message));
 }
 
 static void tell_elections(struct web_request *v, const Weir__ElectResults *m)
@@ -142,4 +146,75 @@ void action_configure(struct web_request *v)
 	m.body_case = WEIR__REQUEST__BODY_ALTER_CONFIGS;
 	m.alter_configs = &s->all;
 	web_query_controller(v, &m, false, decided);
+}
+
+static void on_topic_created(struct web_request *v)
+{
+	const struct web_call *call = v->work;
+	const struct create_topics_response *out = call->response;
+
+	if (!out || out->n_topics != 1 || out->topics->error_code == KERR_REQUEST_TIMED_OUT)
+		http_say(v->ask, 503,
+			 "No controller has confirmed the topic: check whether it exists.");
+	else if (out->topics->error_code != KERR_NONE)
+		web_request_refuse(v, out->topics->error_code, out->topics->error_message);
+	else
+		http_say(v->ask, 200, "The topic was created.");
+}
+
+static bool is_short_text(const struct json_value *v)
+{
+	return v && v->kind == JSON_TEXT && v->text.n <= INT16_MAX;
+}
+
+/* False if a value does not fit its field.  The handler checks the rest. */
+static bool read_new_topic(struct web_request *v, const struct json_value *body,
+			   struct create_topics_request_topic *t)
+{
+	const struct json_value *configs = json_member(body, "configs");
+	int64_t partitions = http_number(v->ask->request.query, "partitions", -1);
+	int64_t replicas = http_number(v->ask->request.query, "replicas", -1);
+
+	t->name = http_text(&v->ask->mem, v->ask->request.query, "topic");
+	t->num_partitions = (int32_t)partitions;
+	t->replication_factor = (int16_t)replicas;
+	if (body->n != (configs && configs->kind == JSON_LIST))
+		return false;
+	t->configs = WEB_SCHEMA_NEW(v, create_topics_request_config, configs ? configs->n : 0);
+	for (const struct json_value *c = configs ? configs->first : NULL; c; c = c->next) {
+		const struct json_value *key = json_member(c, "key"),
+					*value = json_member(c, "value");
+
+		if (!is_short_text(key) || !is_short_text(value))
+			return false;
+		t->configs[t->n_configs].name = key->text;
+		t->configs[t->n_configs++].value = value->text;
+	}
+	return t->name.n > 0 && t->num_partitions == partitions &&
+	       t->replication_factor == replicas;
+}
+
+void action_create_topic(struct web_request *v)
+{
+	static const char *const numbers[] = { "partitions", "replicas", NULL };
+	struct create_topics_request *in = WEB_SCHEMA_NEW(v, create_topics_request, 1);
+	const struct json_value *body;
+
+	if (http_refuses_numbers(v->ask, numbers) || !(body = web_request_read_json(v)))
+		return;
+	in->timeout_ms = WEB_HANDLER_TIMEOUT_MS;
+	in->topics = WEB_SCHEMA_NEW(v, create_topics_request_topic, 1);
+	in->n_topics = 1;
+	if (!read_new_topic(v, body, in->topics)) {
+		http_say(v->ask, 400,
+			 "The request must have ?topic=NAME, counts that are not too large, and "
+			 "in its body only \"configs\": [{\"key\": STRING, \"value\": STRING}].");
+		return;
+	}
+	if (!authz_allows(v->q, ACL_CREATE, ACL_CLUSTER, ACL_THE_CLUSTER) &&
+	    !web_request_may(v, ACL_CREATE, ACL_TOPIC, in->topics->name))
+		return;
+	v->work = web_call_broker(v, v->shard->broker->conf->node_id, API_CREATE_TOPICS,
+				  CREATE_VERSION, in);
+	web_await_calls(v, on_topic_created);
 }

@@ -7,3 +7,4 @@ void action_elect(struct web_request *);     /* weir leaders elect TOPIC-PARTITI
 void action_balance(struct web_request *);   /* weir leaders balance */
 void action_unfence(struct web_request *);   /* weir brokers unfence ID */
 void action_configure(struct web_request *); /* weir configs set topics/NAME KEY=VALUE */
+void action_create_topic(struct web_request *); /* weir topics create NAME */

@@ -283,6 +283,7 @@ void groups_detail(struct writer *w, const struct buf *last)
 
 struct group_list {
 	struct web_call **calls; /* one for each broker: of ListGroups, then of the lag */
+	struct str topic;        /* only the groups that read it; empty: all */
 	bool is_whole;
 };
 
@@ -341,6 +342,37 @@ void groups_put_summary(struct json *j, const Weir__GroupLag *g, int32_t coordin
 	groups_put_share(j, g->share);
 }
 
+/* Replaces the group's sums by those of one topic.  False: it does not read that topic. */
+static bool narrow_to_topic(Weir__GroupLag *g, struct str topic)
+{
+	Weir__GroupLag sums = {
+		.group = g->group, .state = g->state, .members = g->members, .share = g->share
+	};
+	bool reads_topic = false;
+
+	for (size_t i = 0; i < g->n_partitions; i++) {
+		const Weir__PartitionLag *p = g->partitions[i];
+
+		if (!str_eq(str_of(p->topic), topic))
+			continue;
+		reads_topic = true;
+		sums.status = p->status > sums.status ? p->status : sums.status;
+		sums.has_records |= p->has_records;
+		sums.records += p->records;
+		sums.has_deleted_records |= p->has_deleted_records;
+		sums.deleted_records += p->deleted_records;
+		sums.has_age_ms |= p->has_age_ms;
+		sums.age_ms = i64_max(sums.age_ms, p->age_ms);
+		sums.without_end += (!p->has_end && p->committed >= 0) ||
+				    (p->share && p->share->state_epoch < 0);
+	}
+	sums.has_without_end = sums.without_end > 0;
+	if (sums.share) /* its counts are of all topics */
+		sums.share->is_counted = false;
+	*g = sums;
+	return reads_topic;
+}
+
 static void fill_groups(void *arg, struct writer *w)
 {
 	struct web_request *v = arg;
@@ -354,8 +386,10 @@ static void fill_groups(void *arg, struct writer *w)
 		const Weir__GroupLags *m = groups_read_lag(v, *call);
 
 		is_whole &= m && !m->is_cut;
-		is_filtered |= m && m->is_filtered;
+		is_filtered |= m && m->is_filtered && all->topic.n == 0;
 		for (size_t i = 0; m && i < m->n_groups; i++) {
+			if (all->topic.n > 0 && !narrow_to_topic(m->groups[i], all->topic))
+				continue;
 			json_object(&j, NULL);
 			groups_put_summary(&j, m->groups[i], (*call)->broker);
 			json_close(&j);
@@ -377,8 +411,9 @@ static struct web_call *call_sums(struct web_request *v, int32_t broker,
 				  const struct list_groups_response *listed)
 {
 	Weir__DescribeLag what = WEIR__DESCRIBE_LAG__INIT;
+	const struct group_list *all = v->work;
 
-	what.has_only_sums = what.only_sums = true;
+	what.has_only_sums = what.only_sums = all->topic.n == 0;
 	what.n_groups = listed ? (size_t)listed->n_groups : 0;
 	what.groups = arena_must(&v->ask->mem, (what.n_groups + 1) * sizeof(*what.groups));
 	for (size_t i = 0; i < what.n_groups; i++) {
@@ -411,6 +446,9 @@ void groups_answer(struct web_request *v)
 	const struct image *im = v->q->image;
 	bool sees_all = authz_allows(v->q, ACL_DESCRIBE, ACL_CLUSTER, ACL_THE_CLUSTER);
 
+	all->topic = http_text(&v->ask->mem, v->ask->request.query, "topic");
+	if (all->topic.n > 0 && !web_request_topic(v, ACL_DESCRIBE))
+		return;
 	all->is_whole = true;
 	if (sees_all) {
 		all->calls =

@@ -111,6 +111,18 @@ void offsets_collect(struct offsets_query *q)
 
 /* ---- /v1/offsets ----------------------------------------------------------------------------- */
 
+static void put_record_count(struct json *j, const struct offsets_query *q)
+{
+	int64_t n = 0;
+
+	for (const struct partition_offsets *p = q->v; p < q->v + q->n; p++) {
+		if (p->error)
+			return;
+		n += p->at[OFFSET_END] - p->at[OFFSET_START];
+	}
+	json_i64(j, "records", n);
+}
+
 static void fill_offsets(void *arg, struct writer *w)
 {
 	static const char *const keys[OFFSET_KINDS] = { "start", "end", "stable", "at_time" };
@@ -119,6 +131,7 @@ static void fill_offsets(void *arg, struct writer *w)
 
 	offsets_collect(q);
 	json_object(&j, NULL);
+	put_record_count(&j, q);
 	json_array(&j, "partitions");
 	for (const struct partition_offsets *p = q->v; p < q->v + q->n; p++) {
 		json_object(&j, NULL);

@@ -1,6 +1,7 @@
 /* records_json.c - see records_json.h. */
 #include "broker/http/records_json.h"
 
+#include "broker/http/text_search.h"
 #include "common/crypto/crypto.h"
 #include "common/wire/batch.h"
 #include "common/wire/codec.h"
@@ -17,8 +18,7 @@ struct reading {
 	struct records_json *x;
 	struct codec_state *codecs;
 	struct codec_buf plain;
-	char *lower; /* the search text in lower case, then room for what it is compared with */
-	size_t lower_cap;
+	struct text_search search;
 };
 
 static bool has_room(const struct reading *r)
@@ -62,37 +62,17 @@ static void put_record(struct reading *r, const struct record *one, bool is_abor
 	r->x->count--;
 }
 
-static void copy_lower(char *to, struct str s)
-{
-	for (size_t i = 0; i < s.n; i++)
-		to[i] = (char)(s.at[i] >= 'A' && s.at[i] <= 'Z' ? s.at[i] | 0x20 : s.at[i]);
-}
-
-static bool has_text(struct reading *r, struct str s)
-{
-	struct str text = r->x->text;
-
-	if (s.n < text.n)
-		return false;
-	if (text.n + s.n > r->lower_cap) {
-		r->lower_cap = text.n + s.n;
-		r->lower = mem_grow(r->lower, r->lower_cap);
-		copy_lower(r->lower, text);
-	}
-	copy_lower(r->lower + text.n, s);
-	return memmem(r->lower + text.n, s.n, r->lower, text.n) != NULL;
-}
-
 static bool is_match(struct reading *r, const struct record *one)
 {
 	struct header_walk headers;
 	struct str key, value;
 
-	if (r->x->text.n == 0 || has_text(r, one->key) || has_text(r, one->value))
+	if (text_search_matches(&r->search, one->key) ||
+	    text_search_matches(&r->search, one->value))
 		return true;
 	header_walk_init(&headers, one);
 	while (header_walk_next(&headers, &key, &value))
-		if (has_text(r, key) || has_text(r, value))
+		if (text_search_matches(&r->search, key) || text_search_matches(&r->search, value))
 			return true;
 	return false;
 }
@@ -162,7 +142,9 @@ static bool put_batch(struct reading *r, const struct batch *b, bool aborted)
 
 void records_json_put(struct json *j, struct arena *mem, struct records_json *x)
 {
-	struct reading r = { .j = j, .mem = mem, .x = x, .codecs = codec_state_new() };
+	struct reading r = {
+		.j = j, .mem = mem, .x = x, .codecs = codec_state_new(), .search.text = x->text
+	};
 	const uint8_t *at = (const uint8_t *)x->batches.at;
 	int64_t left = (int64_t)x->batches.n;
 	struct batch b;
@@ -179,7 +161,7 @@ void records_json_put(struct json *j, struct arena *mem, struct records_json *x)
 		at += b.size;
 		left -= b.size;
 	}
-	mem_free(r.lower);
+	text_search_fini(&r.search);
 	codec_buf_fini(&r.plain);
 	codec_state_free(r.codecs);
 }

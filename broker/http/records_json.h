@@ -12,8 +12,7 @@ struct records_json {
 	int64_t from;  /* the first offset that is wanted; afterwards the next one */
 	int64_t count; /* at most so many */
 	int64_t to;    /* the first offset that is not wanted */
-	/* Only records with this text in key, value or a header, whatever the case of its ASCII
-	 * letters.  Empty: all. */
+	/* Only records with this text in key, value or a header (text_search.h).  Empty: all. */
 	struct str text;
 	int64_t n_scanned;  /* counts the records that were compared */
 	size_t plain_bytes; /* counts what was decompressed; at a limit the page ends */

@@ -6,6 +6,7 @@
 #include "broker/peer/peer_client.h"
 #include "kafka/apis.h"
 
+#define JSON_VALUES_MAX 1000
 #define LOOK_MS 2000
 #define CHANGE_MS 20000
 #define BROKER_MS 10000                   /* a busy broker pauses between slices of its groups */
@@ -91,6 +92,29 @@ const struct image_topic *web_request_topic(struct web_request *v, enum acl_op o
 	if (!(t = image_topic_named(v->q->image, name)))
 		http_say(v->ask, 404, "There is no such topic.");
 	return t;
+}
+
+const struct json_value *web_request_read_json(struct web_request *v)
+{
+	struct str text = v->ask->content.n > 0 ? v->ask->content : STR("{}");
+	struct json_value *body;
+	size_t at = 0;
+	enum err e = json_read_data(&v->ask->mem, text, JSON_VALUES_MAX, &body, &at);
+
+	if (!e && body->kind == JSON_OBJECT)
+		return body;
+	if (e == ERR_LIMIT)
+		http_say(v->ask, 400, "The body has more than %d JSON values.", JSON_VALUES_MAX);
+	else
+		http_say(v->ask, 400, "The body is not a JSON object: see byte %zu.", e ? at : 0);
+	return NULL;
+}
+
+void web_request_refuse(struct web_request *v, int32_t code, struct str message)
+{
+	if (message.n == 0)
+		message = str_of(kerr_text(code));
+	http_say(v->ask, 409, "%.*s", (int)message.n, message.at);
 }
 
 bool web_request_wants_visible(struct web_request *v)

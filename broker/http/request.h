@@ -4,6 +4,7 @@
 #pragma once
 #include "broker/client/req.h"
 #include "broker/shard/base/ctl.h"
+#include "common/base/json_read.h"
 #include "common/web/http.h"
 
 struct web_request {
@@ -31,6 +32,10 @@ must_check bool web_request_may(struct web_request *, enum acl_op, enum acl_type
 const struct image_topic *web_request_topic(struct web_request *, enum acl_op);
 /* The query's topic= and partition=, with which he wants to do that. */
 const struct image_topic *web_request_partition(struct web_request *, enum acl_op, int32_t *number);
+/* Returns the body, a JSON object; an empty body counts as {}. */
+const struct json_value *web_request_read_json(struct web_request *);
+/* Responds with 409 and the message, or without one with the text of Kafka's error code. */
+void web_request_refuse(struct web_request *, int32_t code, struct str message);
 /* Whether the query has visible=true: the caller wants what its ACLs allow, not a refusal. */
 bool web_request_wants_visible(struct web_request *);
 
@@ -52,6 +57,7 @@ struct web_call {
 	int32_t broker;
 	void *response; /* lives as long as the request; NULL: none came */
 };
+#define WEB_HANDLER_TIMEOUT_MS 8000 /* for the timeout_ms of `in`: less than the call waits */
 struct web_call *web_call_broker(struct web_request *, int32_t broker, int key, int version,
 				 const void *in);
 /* Calls every broker in service, and returns a list that ends in NULL. */

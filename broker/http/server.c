@@ -24,6 +24,7 @@
 #include "broker/http/messages.h"
 #include "broker/http/offset_reset.h"
 #include "broker/http/offsets.h"
+#include "broker/http/produce.h"
 #include "broker/http/search.h"
 #include "broker/http/mirror_list.h"
 #include "broker/http/storage.h"
@@ -289,6 +290,8 @@ static const struct route {
 	{ "/v1/actions/balance", ACTION, action_balance },
 	{ "/v1/actions/unfence", ACTION, action_unfence },
 	{ "/v1/actions/configure", ACTION, action_configure },
+	{ "/v1/actions/create-topic", ACTION, action_create_topic },
+	{ "/v1/actions/produce", ACTION, action_produce },
 	{ "/v1/actions/reset-offsets", ACTION, offset_reset_commit },
 };
 

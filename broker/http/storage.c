@@ -258,6 +258,25 @@ static void put_broker(struct json *j, int32_t id, const struct weir_storage_res
 	json_close(j);
 }
 
+/* Left out while a broker in service reports no traffic. */
+static void put_total_traffic(struct json *j, const struct storage_query *q)
+{
+	struct topic_usage sum = { 0 };
+
+	for (struct web_call **call = q->calls; *call; call++) {
+		const struct weir_storage_response *out = get_response(*call);
+
+		if (!out || out->bytes_in < 0)
+			return;
+		sum.bytes_in += out->bytes_in;
+		sum.records_in += out->records_in;
+		sum.bytes_out += out->bytes_out;
+	}
+	json_i64(j, "bytes_in", sum.bytes_in);
+	json_i64(j, "records_in", sum.records_in);
+	json_i64(j, "bytes_out", sum.bytes_out);
+}
+
 static void fill_brokers(void *arg, struct writer *w)
 {
 	const struct storage_query *q = arg;
@@ -265,6 +284,7 @@ static void fill_brokers(void *arg, struct writer *w)
 
 	json_object(&j, NULL);
 	json_i64(&j, "time_ms", q->now_ms);
+	put_total_traffic(&j, q);
 	json_array(&j, "brokers");
 	for (struct web_call **call = q->calls; *call; call++) {
 		const struct weir_storage_response *out = get_response(*call);

@@ -1,6 +1,6 @@
 /* http.c - one request, one answer, the end.
  *
- *   on_accept -> on_bytes, until the head is whole -> answer -> asked() ... -> begin -> send_more,
+ *   on_accept -> on_bytes, until all has arrived -> answer -> asked() ... -> begin -> send_more,
  *   as fast as he takes it -> drop
  *
  * An ask that somebody works on stays in memory, though its connection may be gone.  Who is slow,
@@ -176,24 +176,55 @@ static void on_up(void *arg, struct conn *conn)
 	(void)conn;
 }
 
+static void append_content(struct http_ask *a, struct str bytes)
+{
+	size_t n = size_min(bytes.n, a->request.content_bytes - a->content.n);
+
+	if (n > 0)
+		memcpy(a->received + a->content.n, bytes.at, n);
+	a->content.n += n;
+}
+
+/* Returns 0, or the status that refuses the request. */
+static int append_head(struct http_ask *a, struct str bytes, const char **why)
+{
+	size_t n = size_min(bytes.n, sizeof(a->head) - a->n);
+	int code;
+
+	memcpy(a->head + a->n, bytes.at, n);
+	a->n += n;
+	if (!http_is_whole((struct str){ a->head, a->n }, a->n - n))
+		return a->n < sizeof(a->head) ? 0 : 431;
+	if ((code = http_parse((struct str){ a->head, a->n }, &a->request, why)))
+		return code;
+	a->content.at = a->received = arena_must(&a->mem, a->request.content_bytes + 1);
+	append_content(a, a->request.rest);
+	append_content(a, (struct str){ bytes.at + n, bytes.n - n });
+	return 0;
+}
+
 static void on_bytes(void *arg, struct conn *conn, struct buf *b)
 {
 	struct http_ask *a = arg;
-	size_t n = size_min(b->len, sizeof(a->head) - a->n);
-	bool is_whole;
+	struct str bytes = { (const char *)b->at, b->len };
+	const char *why = "";
+	int code = 0;
 
-	memcpy(a->head + a->n, b->at, n);
+	if (a->received)
+		append_content(a, bytes);
+	else
+		code = append_head(a, bytes, &why);
 	buf_put(b);
-	a->n += n;
-	is_whole = http_is_whole((struct str){ a->head, a->n }, a->n - n);
-	if (!is_whole && a->n < sizeof(a->head))
+	if (!code && (!a->received || a->content.n < a->request.content_bytes))
 		return;
 	/* Reading on would take a client that closes its sending side for gone (RFC 9112, 9.6). */
 	a->env->peers->pause(conn, true);
-	if (is_whole)
-		answer(a);
+	if (code == 431)
+		http_say(a, code, "the request is longer than %d bytes", HTTP_HEAD_BYTES_MAX);
+	else if (code)
+		http_say(a, code, "%s", why);
 	else
-		http_say(a, 431, "the request is longer than %d bytes", HTTP_HEAD_BYTES_MAX);
+		answer(a);
 }
 
 static void on_down(void *arg, struct conn *conn, enum err why)
@@ -249,17 +280,13 @@ static bool lacks_certificate(const struct http_ask *a)
 
 static void answer(struct http_ask *a)
 {
-	const char *why;
-	int code = http_parse((struct str){ a->head, a->n }, &a->request, &why);
 	struct peer_addr at;
 
 	a->state = HTTP_WORKING;
 	a->env->peers->local_addr(a->conn, &at);
 	a->is_local = is_loopback(at.host);
 	timer_after_ms(a->env, &a->patience, ANSWER_MS);
-	if (code)
-		http_say(a, code, "%s", why);
-	else if (lacks_certificate(a))
+	if (lacks_certificate(a))
 		http_say(a, 403, "a client certificate is required, except for /livez and /readyz");
 	else if (a->http->is_local && !http_host_is_plain(a->request.host))
 		http_say(a, 403,
@@ -284,6 +311,7 @@ static const char *reason(int code)
 	case 404: return "Not Found";
 	case 405: return "Method Not Allowed\r\nAllow: GET, HEAD";
 	case 409: return "Conflict";
+	case 413: return "Content Too Large";
 	case 429: return "Too Many Requests\r\nRetry-After: 1";
 	case 431: return "Request Header Fields Too Large";
 	default: return "Service Unavailable";

@@ -13,6 +13,7 @@ struct http;
 struct http_ask {
 	struct env *env; /* the actor's */
 	struct http_request request;
+	struct str content; /* the request's body, in mem */
 	struct conn *conn; /* NULL: he has gone; never within asked() */
 	bool is_local;     /* he has come to a loopback address */
 	struct arena mem;  /* the answerer's, until release */
@@ -30,6 +31,7 @@ struct http_ask {
 	void *fill_arg;
 	const char *type;
 	struct job_text body;
+	char *received; /* content.at; NULL until the head is whole */
 	size_t n, n_sent;
 	char head[HTTP_HEAD_BYTES_MAX];
 };

@@ -32,15 +32,32 @@ static bool take_header(struct str line, struct http_request *r)
 	(void)str_cut(&line, ':', &name);
 	if (str_null(line) || name.n == 0 || str_trim(name).n != name.n)
 		return false;
-	to = str_same(name, STR("Host"))            ? &r->host
-	     : str_same(name, STR("Authorization")) ? &r->authorization
-	     : str_same(name, STR("X-Weir-Action")) ? &r->intent
-						    : NULL;
+	to = str_same(name, STR("Host"))             ? &r->host
+	     : str_same(name, STR("Authorization"))  ? &r->authorization
+	     : str_same(name, STR("X-Weir-Action"))  ? &r->intent
+	     : str_same(name, STR("Content-Length")) ? &r->content_length
+						     : NULL;
 	if (to && !str_null(*to))
 		return false;
 	if (to)
 		*to = str_trim(line);
 	return true;
+}
+
+static int parse_content_length(struct http_request *r, const char **why)
+{
+	int64_t n;
+
+	if (r->method != HTTP_POST || str_null(r->content_length))
+		return 0;
+	*why = "Content-Length is not a number of bytes";
+	if (parse_i64(r->content_length, &n) || n < 0)
+		return 400;
+	*why = "the body is longer than 256 KiB";
+	if (n > HTTP_CONTENT_BYTES_MAX)
+		return 413;
+	r->content_bytes = (size_t)n;
+	return 0;
 }
 
 int http_parse(struct str head, struct http_request *r, const char **why)
@@ -67,7 +84,8 @@ int http_parse(struct str head, struct http_request *r, const char **why)
 		if (!take_header(line, r))
 			return 400;
 	r->host = without_port(r->host);
-	return 0;
+	r->rest = head;
+	return parse_content_length(r, why);
 }
 
 bool http_host_is_plain(struct str host)

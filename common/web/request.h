@@ -1,11 +1,11 @@
 /* request.h - the head of an HTTP request, taken apart (RFC 9112).  Pure; all texts are views.
  *
- * Nothing here has a body, and no connection a second request: what follows the head is not
- * read. */
+ * Only a POST with a Content-Length has a body, and no connection has a second request. */
 #pragma once
 #include "common/base/arena.h"
 
 #define HTTP_HEAD_BYTES_MAX 8192
+#define HTTP_CONTENT_BYTES_MAX (256 << 10)
 
 enum http_method { HTTP_GET, HTTP_HEAD, HTTP_POST };
 struct http_request {
@@ -13,7 +13,9 @@ struct http_request {
 	struct str path, query; /* as they came, "/v1/events" and "count=10" */
 	/* Null where the header is missing.  host has neither port nor brackets; intent is
 	 * X-Weir-Action, which no page of another site can make a browser send. */
-	struct str host, authorization, intent;
+	struct str host, authorization, intent, content_length;
+	size_t content_bytes; /* of the body */
+	struct str rest;      /* what follows the head */
 };
 
 /* Does it hold an empty line?  `known` bytes at its beginning held none. */

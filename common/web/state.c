@@ -195,6 +195,31 @@ static void put_brokers(struct json *j, const struct survey *s, const struct ima
 	json_close(j);
 }
 
+/* Only the active controller hears from all the others. */
+static const char *describe_voter(const Weir__ControllerState *c, int32_t id)
+{
+	if (!c || (c->has_active && c->active != c->id))
+		return "unknown";
+	for (size_t i = 0; i < c->n_silent_voters; i++)
+		if (c->silent_voters[i] == id)
+			return "silent";
+	return id == c->id ? "active" : "standby";
+}
+
+static void put_controllers(struct json *j, const struct image *im, const Weir__ControllerState *c)
+{
+	json_array(j, "controllers");
+	for (int32_t i = 0; i < im->n_voters; i++) {
+		json_object(j, NULL);
+		json_i64(j, "id", im->voters[i].id);
+		json_str(j, "state", str_of(describe_voter(c, im->voters[i].id)));
+		json_str(j, "host", str_of(im->voters[i].host));
+		json_i64(j, "port", im->voters[i].port);
+		json_close(j);
+	}
+	json_close(j);
+}
+
 static void put_counts(struct json *j, const struct census *c)
 {
 	json_object(j, "partitions");
@@ -253,6 +278,7 @@ void state_cluster(struct writer *w, struct arena *mem, const struct image *im,
 	json_i64(&j, "controller", im->controller);
 	put_verdict(&j, &s, mem);
 	put_brokers(&j, &s, im);
+	put_controllers(&j, im, node->controller);
 	json_i64(&j, "topics", im->n_topics);
 	put_counts(&j, &s.health.parts);
 	json_close(&j);

@@ -2,6 +2,7 @@
  * to show: never out of bounds, whole wherever it is cut, and what is written is JSON. */
 #include "broker/http/offset_ranges.h"
 #include "broker/http/records_json.h"
+#include "broker/http/text_search.h"
 #include "common/base/json_read.h"
 #include "common/web/job_text.h"
 #include "common/web/request.h"
@@ -53,8 +54,21 @@ static void as_request(struct str head)
 	is_within(r.path, head);
 	is_within(r.query, head);
 	is_within(r.host, head);
+	is_within(r.rest, head);
+	ASSERT(r.content_bytes <= HTTP_CONTENT_BYTES_MAX);
 	is_within(r.authorization, head);
 	as_parts(r.query, r.authorization, r.host);
+}
+
+static void search_second_half(struct str all)
+{
+	struct text_search search = { .text = { all.at + all.n / 2, all.n - all.n / 2 } };
+
+	ASSERT(text_search_matches(&search, all));
+	text_search_fini(&search);
+	search = (struct text_search){ .text = STR("absent") };
+	(void)text_search_matches(&search, all);
+	text_search_fini(&search);
 }
 
 static void fill(void *batches, struct writer *w)
@@ -82,6 +96,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 	arena_init(&mem, MEMORY_BYTES);
 	as_request(all);
 	as_ranges(all);
+	search_second_half(all);
+	as_request(arena_printf(&mem, "POST /\nContent-Length:%.*s", (int)all.n, all.at));
 	/* Nobody has to guess the words in front. */
 	as_request(arena_printf(&mem, "GET /\nHost:%.*s", (int)all.n, all.at));
 	as_parts(all, arena_printf(&mem, "Basic %.*s", (int)all.n, all.at), all);
