@@ -3,12 +3,10 @@
  * The io pool is not used: a server that hangs would hold a thread that flushes need. */
 #include "common/net/download.h"
 
-#include <curl/curl.h>
 #include <pthread.h>
 
-#include "common/base/text.h"
-#include "common/base/version.h"
-#include "common/net/tls.h"
+#include "common/env/env.h"
+#include "common/net/curl_setup.h"
 
 #define REDIRECTS_MAX 5
 
@@ -20,9 +18,8 @@ struct download {
 	bool is_requested, is_stopped;
 	/* The thread owns the rest from begin until it posts the mail. */
 	struct mail mail;
-	char *body;
-	size_t body_bytes, received_bytes;
-	char detail[CURL_ERROR_SIZE], why_text[512];
+	struct curl_transfer transfer;
+	char why_text[512];
 	struct text why; /* empty after a success */
 };
 
@@ -36,28 +33,6 @@ static bool is_stopped(struct download *d)
 	return stopped;
 }
 
-/* ---- libcurl's callbacks --------------------------------------------------------------------- */
-
-static size_t count_bytes(const char *at, size_t size, size_t n, void *arg)
-{
-	struct download *d = arg;
-
-	(void)at;
-	d->received_bytes += size * n;
-	return d->received_bytes > d->conf.bytes_max ? 0 : size * n;
-}
-
-static size_t append_body(const char *at, size_t size, size_t n, void *arg)
-{
-	struct download *d = arg;
-	size_t bytes = count_bytes(at, size, n, d);
-
-	d->body = mem_grow(d->body, d->body_bytes + bytes + 1);
-	memcpy(d->body + d->body_bytes, at, bytes);
-	d->body_bytes += bytes;
-	return bytes;
-}
-
 /* libcurl calls this about once a second while it waits. */
 static int abort_if_stopped(void *arg, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
 {
@@ -65,81 +40,15 @@ static int abort_if_stopped(void *arg, curl_off_t a, curl_off_t b, curl_off_t c,
 	return is_stopped(arg);
 }
 
-static int verify_server(X509_STORE_CTX *at, void *trust)
-{
-	X509 *revoked;
-
-	if (X509_verify_cert(at) != 1)
-		return 0;
-	if (!(revoked = tls_context_find_revoked(trust, X509_STORE_CTX_get0_chain(at))))
-		return 1;
-	X509_free(revoked);
-	X509_STORE_CTX_set_error(at, X509_V_ERR_CERT_REVOKED);
-	return 0;
-}
-
-/* The context's store has the truststore as it was last read, in any format that Weir reads. */
-static CURLcode set_trusted_cas(CURL *curl, void *ssl_ctx, void *arg)
-{
-	const struct download *d = arg;
-	SSL *ssl = tls_context_ssl(d->conf.trust);
-	X509_STORE *store = SSL_CTX_get_cert_store(SSL_get_SSL_CTX(ssl));
-	long is_set = SSL_CTX_set1_verify_cert_store(ssl_ctx, store);
-
-	(void)curl;
-	SSL_free(ssl);
-	SSL_CTX_set_cert_verify_callback(ssl_ctx, verify_server, d->conf.trust);
-	return is_set ? CURLE_OK : CURLE_SSL_CACERT_BADFILE;
-}
-
 /* ---- one download ---------------------------------------------------------------------------- */
 
-/* QUICK_EXIT keeps a name lookup that hangs from outlasting the timeout. */
 static bool set_options(struct download *d, CURL *curl)
 {
-	return !curl_easy_setopt(curl, CURLOPT_URL, d->conf.url) &&
-	       !curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https") &&
-	       !curl_easy_setopt(curl, CURLOPT_USERAGENT, "weir/" WEIR_VERSION) &&
-	       !curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L) &&
-	       !curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L) &&
-	       !curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, d->detail) &&
-	       !curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, count_bytes) &&
-	       !curl_easy_setopt(curl, CURLOPT_HEADERDATA, d) &&
-	       !curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, append_body) &&
-	       !curl_easy_setopt(curl, CURLOPT_WRITEDATA, d) &&
+	return curl_setup_apply(curl, &d->transfer) &&
+	       !curl_easy_setopt(curl, CURLOPT_URL, d->conf.url) &&
 	       !curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L) &&
 	       !curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, abort_if_stopped) &&
-	       !curl_easy_setopt(curl, CURLOPT_XFERINFODATA, d) &&
-	       !curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) &&
-	       !curl_easy_setopt(curl, CURLOPT_CAINFO, NULL) &&
-	       !curl_easy_setopt(curl, CURLOPT_CAPATH, NULL) &&
-	       !curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, set_trusted_cas) &&
-	       !curl_easy_setopt(curl, CURLOPT_SSL_CTX_DATA, d);
-}
-
-static long get_number(CURL *curl, CURLINFO which)
-{
-	long value = 0;
-
-	return curl_easy_getinfo(curl, which, &value) ? 0 : value;
-}
-
-/* libcurl's detailed message is shown for TLS only: others may quote a proxy's password. */
-static void explain_failure(struct download *d, CURL *curl, CURLcode code)
-{
-	long proxy_status = get_number(curl, CURLINFO_HTTP_CONNECTCODE);
-
-	if (d->received_bytes > d->conf.bytes_max)
-		text_printf(&d->why, "the response is too long: the limit is %zu bytes",
-			    d->conf.bytes_max);
-	else if (proxy_status >= 300)
-		text_printf(&d->why, "the proxy responds with status %ld", proxy_status);
-	else if (code == CURLE_OPERATION_TIMEDOUT)
-		text_printf(&d->why, "the server does not answer in time");
-	else if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CONNECT_ERROR)
-		text_printf(&d->why, "the TLS handshake failed: %s", d->detail);
-	else
-		text_printf(&d->why, "%s", curl_easy_strerror(code));
+	       !curl_easy_setopt(curl, CURLOPT_XFERINFODATA, d);
 }
 
 static bool is_https(const char *url)
@@ -155,7 +64,7 @@ static bool follow_redirect(struct download *d, CURL *curl, bool *has_tls)
 
 	if (curl_easy_getinfo(curl, CURLINFO_REDIRECT_URL, &target) || !target) {
 		text_printf(&d->why, "the server responds with status %ld",
-			    get_number(curl, CURLINFO_RESPONSE_CODE));
+			    curl_setup_get_number(curl, CURLINFO_RESPONSE_CODE));
 		return false;
 	}
 	if (!is_https(target) && (*has_tls || strncasecmp(target, "http://", 7) != 0)) {
@@ -178,13 +87,13 @@ static void get_body(struct download *d, CURL *curl)
 		CURLcode code = curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, i64_max(left_ms, 1));
 		curl_off_t spent_us = 0;
 
-		d->body_bytes = 0;
+		d->transfer.body_bytes = 0;
 		if (code || (code = curl_easy_perform(curl)) ||
 		    (code = curl_easy_getinfo(curl, CURLINFO_TOTAL_TIME_T, &spent_us))) {
-			explain_failure(d, curl, code);
+			curl_setup_explain_failure(curl, &d->transfer, code, &d->why);
 			return;
 		}
-		if (get_number(curl, CURLINFO_RESPONSE_CODE) == 200 ||
+		if (curl_setup_get_number(curl, CURLINFO_RESPONSE_CODE) == 200 ||
 		    !follow_redirect(d, curl, &has_tls))
 			return;
 		left_ms -= spent_us / 1000;
@@ -196,13 +105,12 @@ static void run_download(struct download *d)
 {
 	CURL *curl = curl_easy_init();
 
-	d->body_bytes = d->received_bytes = 0;
+	d->transfer.body_bytes = d->transfer.received_bytes = 0;
 	text_init(&d->why, d->why_text, sizeof(d->why_text));
 	if (curl && set_options(d, curl))
 		get_body(d, curl);
 	else
-		text_printf(&d->why,
-			    "libcurl cannot be set up: 7.87 or newer with OpenSSL is needed");
+		text_printf(&d->why, CURL_SETUP_FAILURE);
 	curl_easy_cleanup(curl);
 }
 
@@ -211,11 +119,11 @@ static void run_download(struct download *d)
 static void deliver_result(struct mail *m)
 {
 	struct download *d = CONTAINER_OF(m, struct download, mail);
-	char *body = d->body;
+	char *body = d->transfer.body;
 
-	d->body = NULL;
+	d->transfer.body = NULL;
 	if (!is_stopped(d))
-		d->conf.done(d->conf.arg, (struct str){ body ? body : "", d->body_bytes },
+		d->conf.done(d->conf.arg, (struct str){ body ? body : "", d->transfer.body_bytes },
 			     d->why.n ? d->why_text : NULL);
 	mem_free(body);
 }
@@ -256,7 +164,7 @@ static void download_free(struct download *d)
 {
 	pthread_cond_destroy(&d->wakeup);
 	pthread_mutex_destroy(&d->lock);
-	mem_free(d->body);
+	mem_free(d->transfer.body);
 	mem_free(d);
 	curl_global_cleanup();
 }
@@ -270,6 +178,7 @@ static enum err download_open(const struct download_conf *conf, struct download 
 		return ERR_UNSUPPORTED;
 	d = mem_alloc(sizeof(*d));
 	d->conf = *conf;
+	d->transfer = (struct curl_transfer){ .trust = conf->trust, .bytes_max = conf->bytes_max };
 	pthread_mutex_init(&d->lock, NULL);
 	pthread_cond_init(&d->wakeup, NULL);
 	code = pthread_create(&d->thread, NULL, serve_requests, d);

@@ -1,4 +1,4 @@
-/* registry.h - decodes records with the schemas of a registry that has Confluent's API.
+/* registry.h - decodes and encodes records with the schemas of a registry that has Confluent's API.
  *
  * Calls block, so they never run on a shard.  One thread at a time uses a registry.  Schemas and
  * failed lookups are cached in bounded memory; an unreachable registry is retried after a pause,
@@ -36,3 +36,19 @@ void schema_registry_decode(struct schema_registry *, const struct schema_field 
 
 /* Appends the runs of printable text in a payload, separated by spaces. */
 void schema_add_readable_text(struct text *, struct str payload);
+
+/* Encodes JSON with one schema.  It uses the client only while it is created. */
+struct schema_encoder;
+struct schema_choice {
+	struct str topic;
+	bool is_key;
+	struct str name;    /* an id, SUBJECT, SUBJECT:VERSION, or "latest" of the topic's subject */
+	struct str message; /* Protobuf: the message's name, or null for the first one */
+};
+/* ERR_NOT_FOUND, ERR_DENIED and ERR_UNREACHABLE are about the registry. */
+must_check enum err schema_encoder_create(struct http_client *, const struct schema_choice *,
+					  struct schema_encoder **out, struct text *why);
+void schema_encoder_destroy(struct schema_encoder *); /* NULL is fine */
+/* The result begins with the schema id, and is valid until the next call. */
+must_check enum err schema_encoder_encode(struct schema_encoder *, struct str json, struct str *out,
+					  struct text *why);
