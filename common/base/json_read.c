@@ -1,4 +1,4 @@
-/* json_read.c - see json_read.h.  RFC 8259, by recursive descent.  JSON_NEST_MAX bounds the stack,
+/* json_read.c - see json_read.h.  RFC 8259, by recursive descent.  A depth limit bounds the stack,
  * whatever somebody hands us. */
 #include "common/base/json_read.h"
 #include "common/base/text.h"
@@ -12,9 +12,9 @@ struct read {
 	struct arena *mem;
 	const char *text;
 	size_t n, at;
-	int depth;
+	int depth_left;
 	size_t values_left;
-	bool allows_nul;
+	bool allows_nul, is_strict;
 };
 
 static enum err read_value(struct read *, struct json_value *);
@@ -49,8 +49,8 @@ static enum err read_document(struct read r, struct json_value **out, size_t *at
 {
 	enum err e;
 
-	*out = arena_must(r.mem, sizeof(**out));
-	e = read_value(&r, *out);
+	*out = arena_alloc(r.mem, sizeof(**out));
+	e = *out ? read_value(&r, *out) : ERR_LIMIT;
 	skip_blanks(&r);
 	if (!e && r.at < r.n)
 		e = ERR_CORRUPT;
@@ -60,14 +60,25 @@ static enum err read_document(struct read r, struct json_value **out, size_t *at
 
 enum err json_read(struct arena *mem, struct str text, struct json_value **out, size_t *at)
 {
-	return read_document((struct read){ mem, text.at, text.n, 0, 0, SIZE_MAX, false }, out, at);
+	struct read r = { mem, text.at, text.n, 0, JSON_NEST_MAX, SIZE_MAX, false, false };
+
+	return read_document(r, out, at);
 }
 
 enum err json_read_data(struct arena *mem, struct str text, size_t values_max,
 			struct json_value **out, size_t *at)
 {
-	return read_document((struct read){ mem, text.at, text.n, 0, 0, values_max, true }, out,
-			     at);
+	struct read r = { mem, text.at, text.n, 0, JSON_NEST_MAX, values_max, true, false };
+
+	return read_document(r, out, at);
+}
+
+enum err json_read_strict(struct arena *mem, struct str text, int depth_max,
+			  struct json_value **out, size_t *at)
+{
+	struct read r = { mem, text.at, text.n, 0, depth_max, SIZE_MAX, true, true };
+
+	return read_document(r, out, at);
 }
 
 const struct json_value *json_member(const struct json_value *v, const char *key)
@@ -152,7 +163,9 @@ static enum err read_text(struct read *r, struct str *out)
 
 	if (!take(r, '"'))
 		return ERR_CORRUPT;
-	memory = to = arena_must(r->mem, length_of(r) + 1);
+	memory = to = arena_alloc(r->mem, length_of(r) + 1);
+	if (!memory)
+		return ERR_LIMIT;
 	while (!e && r->at < r->n && r->text[r->at] != '"') {
 		char c = r->text[r->at++];
 
@@ -167,7 +180,7 @@ static enum err read_text(struct read *r, struct str *out)
 		return ERR_CORRUPT;
 	r->at++;
 	*out = (struct str){ memory, (size_t)(to - memory) };
-	return ERR_OK;
+	return r->is_strict && !str_is_utf8(*out) ? ERR_CORRUPT : ERR_OK;
 }
 
 /* ---- values -------------------------------------------------------------------------------- */
@@ -188,15 +201,33 @@ static enum err read_real(struct json_value *v)
 	return ERR_OK;
 }
 
+static bool is_digit(char c)
+{
+	return c >= '0' && c <= '9';
+}
+
+/* strtod also accepts 01, -.5 and 1.e3. */
+static bool has_strict_digits(const char *number)
+{
+	const char *first = number + (number[0] == '-'), *point = strchr(number, '.');
+
+	return is_digit(first[0]) && !(first[0] == '0' && is_digit(first[1])) &&
+	       (!point || is_digit(point[1]));
+}
+
 static enum err read_number(struct read *r, struct json_value *v)
 {
 	size_t from = r->at;
+	char *copy;
 
 	v->kind = JSON_INT;
 	while (r->at < r->n && r->text[r->at] && strchr("+-.eE0123456789", r->text[r->at]))
 		r->at++;
-	v->text = arena_str(r->mem, (struct str){ r->text + from, r->at - from });
+	if (!(copy = arena_alloc(r->mem, r->at - from + 1)))
+		return ERR_LIMIT;
+	v->text = (struct str){ memcpy(copy, r->text + from, r->at - from), r->at - from };
 	if (v->text.n > 0 && strchr("-0123456789", v->text.at[0]) &&
+	    (!r->is_strict || has_strict_digits(copy)) &&
 	    (parse_i64(v->text, &v->number) == ERR_OK || read_real(v) == ERR_OK))
 		return ERR_OK;
 	/* The sentence about the file is to name where the number begins. */
@@ -213,11 +244,13 @@ static enum err read_many(struct read *r, struct json_value *v, char closing)
 	if (take(r, closing))
 		return ERR_OK;
 	do {
-		struct json_value *one = *end = arena_must(r->mem, sizeof(*one));
+		struct json_value *one = *end = arena_alloc(r->mem, sizeof(*one));
 
+		if (!one)
+			return ERR_LIMIT;
 		skip_blanks(r);
 		if (closing == '}' && ((e = read_text(r, &one->key)) || !take(r, ':')))
-			return ERR_CORRUPT;
+			return e ? e : ERR_CORRUPT;
 		if ((e = read_value(r, one)))
 			return e;
 		end = &one->next;
@@ -232,17 +265,19 @@ static enum err read_value(struct read *r, struct json_value *v)
 	char c;
 
 	skip_blanks(r);
-	if (r->at == r->n || r->depth == JSON_NEST_MAX)
+	if (r->at == r->n)
 		return ERR_CORRUPT;
+	if (r->depth_left == 0)
+		return r->is_strict ? ERR_UNSUPPORTED : ERR_CORRUPT;
 	if (r->values_left == 0)
 		return ERR_LIMIT;
 	r->values_left--;
 	c = r->text[r->at];
 	if (c == '{' || c == '[') {
 		v->kind = c == '{' ? JSON_OBJECT : JSON_LIST;
-		r->depth++;
+		r->depth_left--;
 		e = read_many(r, v, c == '{' ? '}' : ']');
-		r->depth--;
+		r->depth_left++;
 		return e;
 	}
 	if (c == '"') {

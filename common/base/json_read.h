@@ -14,7 +14,7 @@ enum json_kind { JSON_NULL, JSON_BOOL, JSON_INT, JSON_REAL, JSON_TEXT, JSON_LIST
 struct json_value {
 	enum json_kind kind;
 	int64_t number;                  /* of JSON_INT and JSON_BOOL */
-	struct str text;                 /* of JSON_TEXT; of JSON_REAL, as it was written */
+	struct str text;                 /* of JSON_TEXT; of a number, as it was written */
 	struct str key;                  /* its name, in an object */
 	struct json_value *first, *next; /* of lists and objects; the sibling */
 	int n;
@@ -25,5 +25,9 @@ must_check enum err json_read(struct arena *, struct str text, struct json_value
 /* The same for data: texts may contain \u0000.  ERR_LIMIT: it has more than values_max values. */
 must_check enum err json_read_data(struct arena *, struct str text, size_t values_max,
 				   struct json_value **out, size_t *at);
+/* Only what RFC 8259 allows, \u0000 included.  ERR_UNSUPPORTED: a value is deeper than depth_max.
+ * ERR_LIMIT: the arena is full. */
+must_check enum err json_read_strict(struct arena *, struct str text, int depth_max,
+				     struct json_value **out, size_t *at);
 /* The member of an object; NULL when there is none, or it is no object. */
 const struct json_value *json_member(const struct json_value *, const char *key);
