@@ -33,7 +33,8 @@ struct schema_codec {
 			    const void **schema, struct text *why);
 	/* The payload follows the schema id.  The result is one line of valid JSON. */
 	enum err (*decode)(const struct schema_call *, struct str payload);
-	/* Accepts every result of decode.  The result is the bytes that follow the schema id. */
+	/* Accepts every result of decode that meets the schema's constraints, such as a precision.
+	 * The result is the bytes that follow the schema id. */
 	enum err (*encode)(const struct schema_call *, struct str json);
 };
 
