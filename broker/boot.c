@@ -21,6 +21,7 @@
 #include "broker/client/quota/buckets.h"
 #include "broker/client/client_limits.h"
 #include "broker/coord/coord.h"
+#include "broker/http/decoder.h"
 #include "broker/http/server.h"
 #include "broker/shard/balance/copy_pacing.h"
 #include "broker/shard/balance/disk_choices.h"
@@ -85,7 +86,9 @@ enum err boot_check(struct boot *p, struct env *const *env, int n_envs, char *wh
 	b->n_shards = n_envs;
 	b->incarnation = prng_uuid(&env[0]->prng);
 	e = secret_open(env[0], p->conf.secret_file, p->conf.secret_required, &p->secret, why, cap);
-	if (e || (e = boot_tls_open(p, why, cap)))
+	if (e || (e = boot_tls_open(p, why, cap)) ||
+	    (e = decoder_open(env[0], &p->conf.registry, p->create_http_client, &p->decoder, why,
+			      cap)))
 		return e;
 	return boot_authn_open(p, why, cap);
 }
@@ -131,7 +134,8 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	b->disk_choices = disk_choices_new(b);
 	b->load_reporter = load_reporter_new(b);
 	/* Before there are jobs, for which nobody would wait. */
-	if ((e = listen_all(p, why, cap)) || (e = http_server_start(b, &p->site, why, cap)))
+	if ((e = listen_all(p, why, cap)) ||
+	    (e = http_server_start(b, p->decoder, &p->site, why, cap)))
 		return e;
 	dirs_set_serving(b->dirs, true);
 	checkpoints_start(p->checkpoints);
@@ -199,6 +203,7 @@ static void stop_shards(void *arg)
 	for (int32_t i = 0; i < p->conf.n_listeners; i++)
 		b->shards[0]->env->peers->unlisten(p->listeners[i]);
 	http_server_stop(p->site);
+	decoder_stop(p->decoder);
 	client_watch_stop(p->client_watch);
 	telemetry_stop(b->telemetry);
 	boot_authn_stop(p);
@@ -250,6 +255,7 @@ static void shard_stopped(struct call *c)
 void boot_free(struct boot *p, bool is_clean)
 {
 	http_server_free(p->site);
+	decoder_free(p->decoder);
 	client_watch_stop(p->client_watch);
 	if (p->checkpoints)
 		close_shards(p, is_clean);

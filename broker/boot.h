@@ -10,6 +10,7 @@
 #pragma once
 #include "broker/config/broker_conf.h"
 #include "broker/shard/base/shard.h"
+#include "common/env/http_client.h"
 
 struct checkpoints;
 struct client_watch;
@@ -35,6 +36,8 @@ struct boot {
 	struct watchdog *watchdog;
 	struct checkpoints *checkpoints;
 	struct http_server *site; /* NULL: no http.listener */
+	http_client_create_fn *create_http_client; /* set by main */
+	struct decoder *decoder;                   /* NULL: no schema.registry.url */
 	struct space *space;
 	struct client_watch *client_watch;
 	struct coords *coords[BROKER_SHARDS_MAX]; /* by shard */

@@ -22,6 +22,7 @@
 #include "common/env/options_file.h"
 #include "common/env/owner_check.h"
 #include "common/net/download.h"
+#include "common/net/http_client.h"
 #include "common/net/log_writer.h"
 #include "common/net/loop.h"
 #include "common/net/service.h"
@@ -123,6 +124,7 @@ static int load_config(struct process *p, const struct server_arguments *a)
 	char why[1024] = "";
 	enum err e = options_file_load(p->boot.store, a, why, sizeof(why));
 
+	p->boot.create_http_client = net_http_client_create;
 	if (!e)
 		boot_choose_sizes(&p->boot, resources_get(), &p->loops_options);
 	if (gethostname(p->boot.conf.host_name, sizeof(p->boot.conf.host_name) - 1))

@@ -87,6 +87,25 @@ static const struct conf_row rows[] = {
 	BOOL("http.metrics.public", http_public_metrics, "false",
 	     "/metrics needs neither authentication nor an ACL; it contains names of topics, "
 	     "groups and users"),
+	TEXT("schema.registry.url", NULL, registry.urls, "",
+	     "URLs of the schema registry with which the console decodes records, separated by "
+	     "commas"),
+	TEXT("schema.registry.basic.auth.user.info", NULL, registry.user_info, NULL,
+	     "USER:PASSWORD for the schema registry", .is_secret = true),
+	TEXT("schema.registry.bearer.auth.token", NULL, registry.bearer_token, NULL,
+	     "a bearer token for the schema registry", .is_secret = true),
+	TEXT("schema.registry.ssl.key.password", NULL, registry.tls.key_password, NULL,
+	     "password of the encrypted private key for the schema registry", .is_secret = true),
+	TEXT("schema.registry.ssl.keystore.location", NULL, registry.tls.keystore, NULL,
+	     "file with the client certificate and key for the schema registry: PEM, PKCS12 or "
+	     "JKS"),
+	TEXT("schema.registry.ssl.keystore.password", NULL, registry.tls.keystore_password, NULL,
+	     "password of the PKCS12 or JKS file", .is_secret = true),
+	TEXT("schema.registry.ssl.truststore.location", NULL, registry.tls.truststore, NULL,
+	     "file with the schema registry's CAs: PEM, PKCS12 or JKS; without one, those of the "
+	     "system"),
+	TEXT("schema.registry.ssl.truststore.password", NULL, registry.tls.truststore_password,
+	     NULL, "password of the PKCS12 or JKS file", .is_secret = true),
 	LIST("controller.listener.names", NULL, controller_listeners, "CONTROLLER",
 	     "listeners of a shared file that belong to the controller"),
 	LIST("controller.quorum.bootstrap.servers", NULL, controller_servers, "",

@@ -31,6 +31,11 @@ struct share_limits {
 	int32_t session_ms, heartbeat_ms, assignment_ms, lock_ms, deliveries_max, locks_max;
 };
 
+struct registry_conf { /* schema.registry.* */
+	struct str urls, user_info, bearer_token;
+	struct tls_conf tls;
+};
+
 struct broker_conf {
 	int32_t node_id;
 	struct str process_roles, listeners, advertised_listeners, security_map,
@@ -112,6 +117,7 @@ struct broker_conf {
 	struct tls_conf tls_to_controllers;
 	struct peer_addr http; /* port -1: none */
 	int32_t http_tls;      /* index into listener; -1: in the clear */
+	struct registry_conf registry;
 };
 
 /* Fills `out` with the rows, those of topic defaults included; returns how many. */

@@ -3,7 +3,7 @@
  *   begin -> ask_offset: start, end, perhaps a time -> ask_epochs or ask_records -> the answer */
 #include "broker/http/messages.h"
 
-#include "broker/http/records_json.h"
+#include "broker/http/decoder.h"
 #include "common/base/log.h"
 #include "kafka/apis.h"
 #include "kafka/list_offsets.h"
@@ -137,7 +137,7 @@ static void told_records(struct web_request *v)
 		 F_STR("principal", v->q->caller->who.principal),
 		 F_STR("address", v->q->caller->who.host), F_STR("topic", p->topic),
 		 F_I64("partition", p->number), F_I64("offset", p->excerpt.from));
-	http_reply_long(v->ask, JSON_TYPE, fill_records, v);
+	decoder_reply(v, p->topic, &p->excerpt, fill_records);
 }
 
 static void ask_records(struct web_request *v, struct peek *p)

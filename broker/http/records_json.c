@@ -1,7 +1,7 @@
 /* records_json.c - see records_json.h. */
 #include "broker/http/records_json.h"
 
-#include "broker/http/text_search.h"
+#include "broker/http/text/field_text.h"
 #include "common/crypto/crypto.h"
 #include "common/wire/batch.h"
 #include "common/wire/codec.h"
@@ -23,10 +23,31 @@ struct reading {
 
 static bool has_room(const struct reading *r)
 {
+	const struct records_decoding *d = &r->x->decoding;
+
+	if (d->is_due && r->x->n_scanned > 0 && d->is_due(d->arg))
+		return false;
 	return r->x->count > 0 && r->x->from < r->x->to && writer_at(r->j->w) < PAGE_BYTES;
 }
 
-static void put_bytes(struct reading *r, const char *key, struct str s, size_t max)
+static struct schema_field get_field(const struct reading *r, const struct record *one, bool is_key)
+{
+	struct schema_field f = { .topic = r->x->decoding.topic,
+				  .is_key = is_key,
+				  .bytes = is_key ? one->key : one->value };
+	struct header_walk headers;
+	struct str key, value;
+
+	header_walk_init(&headers, one);
+	while (header_walk_next(&headers, &key, &value))
+		if (str_eq(key, is_key ? STR("__key_schema_id") : STR("__value_schema_id")))
+			f.id_header = value;
+	return f;
+}
+
+/* `field` is NULL for the parts of a header. */
+static void put_bytes(struct reading *r, const char *key, struct str s, size_t max,
+		      const struct schema_field *field)
 {
 	if (str_null(s)) {
 		json_str(r->j, key, s);
@@ -35,11 +56,17 @@ static void put_bytes(struct reading *r, const char *key, struct str s, size_t m
 	json_object(r->j, key);
 	json_i64(r->j, "bytes", (int64_t)s.n);
 	json_str(r->j, "base64", base64_of(r->mem, (struct str){ s.at, size_min(s.n, max) }));
+	if (r->x->decoding.is_on && field)
+		field_text_put(r->j, r->x->decoding.registry, field, max);
+	else if (r->x->decoding.is_on)
+		field_text_put_plain(r->j, s, max);
 	json_close(r->j);
 }
 
 static void put_record(struct reading *r, const struct record *one, bool is_aborted)
 {
+	struct schema_field key_field = get_field(r, one, true),
+			    value_field = get_field(r, one, false);
 	struct header_walk headers;
 	struct str key, value;
 
@@ -47,19 +74,31 @@ static void put_record(struct reading *r, const struct record *one, bool is_abor
 	json_i64(r->j, "offset", one->offset);
 	json_i64(r->j, "time_ms", one->timestamp_ms);
 	json_bool(r->j, "aborted", is_aborted);
-	put_bytes(r, "key", one->key, KEY_BYTES);
-	put_bytes(r, "value", one->value, VALUE_BYTES);
+	put_bytes(r, "key", one->key, KEY_BYTES, &key_field);
+	put_bytes(r, "value", one->value, VALUE_BYTES, &value_field);
 	json_array(r->j, "headers");
 	header_walk_init(&headers, one);
 	for (int i = 0; i < HEADERS_MAX && header_walk_next(&headers, &key, &value); i++) {
 		json_object(r->j, NULL);
-		put_bytes(r, "key", key, KEY_BYTES);
-		put_bytes(r, "value", value, KEY_BYTES);
+		put_bytes(r, "key", key, KEY_BYTES, NULL);
+		put_bytes(r, "value", value, KEY_BYTES, NULL);
 		json_close(r->j);
 	}
 	json_close(r->j);
 	json_close(r->j);
 	r->x->count--;
+}
+
+static bool search_decoded(struct reading *r, const struct record *one)
+{
+	struct schema_field key = get_field(r, one, true), value = get_field(r, one, false);
+	struct schema_registry *registry = r->x->decoding.registry;
+	bool is_undecoded = false;
+	bool is_in_key = field_text_matches(registry, &key, &r->search, &is_undecoded);
+	bool is_in_value = field_text_matches(registry, &value, &r->search, &is_undecoded);
+
+	r->x->n_undecoded += is_undecoded;
+	return is_in_key || is_in_value;
 }
 
 static bool is_match(struct reading *r, const struct record *one)
@@ -132,7 +171,7 @@ static bool put_batch(struct reading *r, const struct batch *b, bool aborted)
 		if (b->attributes & BATCH_LOG_APPEND_TIME)
 			one.timestamp_ms = b->max_timestamp_ms;
 		r->x->n_scanned++;
-		if (is_match(r, &one))
+		if ((r->x->decoding.is_on && search_decoded(r, &one)) || is_match(r, &one))
 			put_record(r, &one, aborted);
 	}
 	if (walk.bad)

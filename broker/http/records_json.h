@@ -1,9 +1,18 @@
 /* records_json.h - writes a preview of fetched records as JSON.  Keys, values and headers are in
- * base64, and truncated where they are long.  Pure. */
+ * base64, and truncated where they are long.  Pure, unless it has a schema registry. */
 #pragma once
 #include "common/base/arena.h"
 #include "common/web/json_write.h"
 #include "kafka/fetch.h"
+
+/* Adds the text of each field (text/field_text.h), and searches that too. */
+struct records_decoding {
+	bool is_on;
+	struct str topic;
+	struct schema_registry *registry; /* may be NULL */
+	bool (*is_due)(void *arg);        /* true ends the page; may be NULL */
+	void *arg;
+};
 
 struct records_json {
 	struct str batches; /* the last one may be cut */
@@ -16,6 +25,8 @@ struct records_json {
 	struct str text;
 	int64_t n_scanned;  /* counts the records that were compared */
 	size_t plain_bytes; /* counts what was decompressed; at a limit the page ends */
+	struct records_decoding decoding;
+	int64_t n_undecoded; /* of n_scanned: they have a schema id, and were not decoded */
 };
 /* Items of an array, about 1 MB at most. */
 void records_json_put(struct json *, struct arena *, struct records_json *);

@@ -10,6 +10,7 @@
 struct web_request {
 	struct http_ask *ask;
 	struct shard *shard;
+	struct decoder *decoder; /* NULL: there is no schema registry */
 	struct req *q; /* his caller and the image of the moment, as authz.h wants them */
 	bool is_known; /* by a password or a certificate */
 	void *work;    /* the answerer's; end() lets go of what it holds, and may be NULL */

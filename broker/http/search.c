@@ -1,8 +1,8 @@
 /* search.c - see search.h. */
 #include "broker/http/search.h"
 
+#include "broker/http/decoder.h"
 #include "broker/http/offset_ranges.h"
-#include "broker/http/records_json.h"
 #include "common/base/log.h"
 #include "kafka/apis.h"
 
@@ -14,8 +14,7 @@
 
 struct search {
 	const struct image_topic *topic;
-	struct str text;
-	int64_t count;
+	struct records_json page;
 	struct offset_range ranges[OFFSET_RANGES_MAX];
 	struct web_call *calls[OFFSET_RANGES_MAX]; /* of each range's leader; NULL: it has none */
 	int n;
@@ -99,7 +98,7 @@ static void fill_matches(void *arg, struct writer *w)
 {
 	struct web_request *v = arg;
 	const struct search *s = v->work;
-	struct records_json page = { .count = s->count, .text = s->text };
+	struct records_json page = s->page;
 	struct json j = { .w = w };
 
 	json_object(&j, NULL);
@@ -108,18 +107,20 @@ static void fill_matches(void *arg, struct writer *w)
 		put_range(&j, v, i, &page);
 	json_close(&j);
 	json_i64(&j, "scanned", page.n_scanned);
+	if (page.decoding.is_on)
+		json_i64(&j, "undecoded", page.n_undecoded);
 	json_close(&j);
 }
 
 static void on_fetched(struct web_request *v)
 {
-	const struct search *s = v->work;
+	struct search *s = v->work;
 
 	log_info("http", "messages were read over HTTP",
 		 F_STR("principal", v->q->caller->who.principal),
 		 F_STR("address", v->q->caller->who.host), F_STR("topic", s->topic->name),
 		 F_STR("ranges", http_text(&v->ask->mem, v->ask->request.query, "ranges")));
-	http_reply_long(v->ask, JSON_TYPE, fill_matches, v);
+	decoder_reply(v, s->topic->name, &s->page, fill_matches);
 }
 
 static bool has_partitions(const struct search *s)
@@ -144,9 +145,9 @@ void search_get(struct web_request *v)
 	if (!(t = web_request_topic(v, ACL_READ)) || http_refuses_numbers(a, numbers))
 		return;
 	s->topic = t;
-	s->text = http_text(&a->mem, a->request.query, "text");
-	s->count = http_number(a->request.query, "count", COUNT_DEFAULT);
-	s->count = i64_min(i64_max(s->count, 1), COUNT_MAX);
+	s->page.text = http_text(&a->mem, a->request.query, "text");
+	s->page.count = http_number(a->request.query, "count", COUNT_DEFAULT);
+	s->page.count = i64_min(i64_max(s->page.count, 1), COUNT_MAX);
 	s->n = offset_ranges_parse(http_text(&a->mem, a->request.query, "ranges"), s->ranges);
 	if (s->n == 0) {
 		http_say(a, 400,

@@ -40,6 +40,7 @@ struct http_server {
 	struct broker *broker;
 	struct http *port;
 	struct groups *groups;
+	struct decoder *decoder;
 	int64_t started_ms;
 	_Atomic bool has_caught_up; /* since it was last seen out of service */
 	struct http_authn authn[BROKER_SHARDS_MAX];
@@ -48,13 +49,15 @@ struct http_server {
 
 static void asked(void *site, struct http_ask *);
 
-enum err http_server_start(struct broker *b, struct http_server **out, char *why, size_t cap)
+enum err http_server_start(struct broker *b, struct decoder *decoder, struct http_server **out,
+			   char *why, size_t cap)
 {
 	struct http_server *s = mem_alloc(sizeof(*s));
 	struct env *env = b->shards[0]->env;
 	enum err e;
 
 	s->broker = b;
+	s->decoder = decoder;
 	s->started_ms = env_wall_ms(env);
 	*out = NULL;
 	e = http_open(env, b->n_shards, &b->conf->http, "http.listener", asked, s, &s->port, why,
@@ -318,6 +321,7 @@ static void entered(void *site, struct web_request *v)
 	const struct route *r = route_of(v->ask);
 	struct http_ask *a = v->ask;
 
+	v->decoder = ((struct http_server *)site)->decoder;
 	if (v->shard->clients->is_stopping)
 		http_say(a, 503, "this broker is shutting down");
 	else if (r->kind >= SENSITIVE && !v->is_known && !is_our_name(c, a->request.host))

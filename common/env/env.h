@@ -49,8 +49,9 @@ enum job_priority {
 	JOB_READ,       /* reads of cold data for a request */
 	JOB_BACKGROUND, /* no request waits for it; its threads have a low CPU priority */
 	JOB_PROBE,      /* measures the disk, so it waits for no other job */
+	JOB_DECODE,     /* may wait for a schema registry; one thread, with a low CPU priority */
 };
-#define JOB_PRIORITIES 4
+#define JOB_PRIORITIES 5
 
 /* work() runs on some thread of the io pool (in the simulator: later) and may make file calls;
  * done() then runs on the submitting actor's thread.  The job is the submitter's memory. */

@@ -12,6 +12,8 @@ struct http_client_conf {
 	struct tls_context *trust; /* CAs and the client's certificate; NULL for the system's CAs */
 	int64_t timeout_ms;
 	size_t bytes_max;
+	bool (*is_cancelled)(void *arg); /* polled by a GET, at least each second; may be NULL */
+	void *arg;
 };
 
 struct http_client {

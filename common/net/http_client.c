@@ -23,6 +23,8 @@ struct curl_client {
 	struct base_url urls[URLS_MAX];
 	int n_urls, current;
 	int64_t timeout_ms;
+	bool (*is_cancelled)(void *arg);
+	void *arg;
 	CURL *curl; /* keeps its connections between requests */
 	struct curl_transfer transfer;
 };
@@ -34,6 +36,14 @@ static int64_t read_clock_ms(struct http_client *client)
 	(void)client;
 	clock_gettime(CLOCK_MONOTONIC, &now);
 	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static int abort_if_cancelled(void *arg, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
+{
+	const struct curl_client *client = arg;
+
+	(void)a, (void)b, (void)c, (void)d;
+	return client->is_cancelled(client->arg);
 }
 
 static CURLcode send_request(struct curl_client *c, const struct base_url *url, const char *path,
@@ -50,7 +60,7 @@ static CURLcode send_request(struct curl_client *c, const struct base_url *url, 
 	    !(code = curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS, timeout_ms)))
 		code = curl_easy_perform(c->curl);
 	arena_release(&c->mem, mark);
-	return code;
+	return code == CURLE_ABORTED_BY_CALLBACK ? CURLE_OPERATION_TIMEDOUT : code;
 }
 
 /* The URLs share the timeout, and the one that responded is the first to be tried next time. */
@@ -125,6 +135,9 @@ static bool set_options(struct curl_client *c, const struct http_client_conf *co
 
 	return curl_setup_apply(c->curl, &c->transfer) &&
 	       !curl_easy_setopt(c->curl, CURLOPT_SSL_VERIFYHOST, verify_host) &&
+	       !curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, (long)!c->is_cancelled) &&
+	       !curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, abort_if_cancelled) &&
+	       !curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, c) &&
 	       !curl_easy_setopt(c->curl, CURLOPT_PATH_AS_IS, 1L) &&
 	       !curl_easy_setopt(c->curl, CURLOPT_HTTPAUTH, method) &&
 	       !curl_easy_setopt(c->curl, CURLOPT_USERPWD, conf->user_info) &&
@@ -168,6 +181,8 @@ enum err net_http_client_create(const struct http_client_conf *conf, struct http
 					.read_clock_ms = read_clock_ms,
 					.destroy = destroy_client };
 	c->timeout_ms = conf->timeout_ms;
+	c->is_cancelled = conf->is_cancelled;
+	c->arg = conf->arg;
 	c->transfer.trust = conf->trust ? tls_context_get(conf->trust) : NULL;
 	c->transfer.presents_certificate = true;
 	c->transfer.bytes_max = conf->bytes_max;

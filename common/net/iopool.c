@@ -105,11 +105,12 @@ static void run_first_job(struct queue *q)
 static void *serve_queue(void *arg)
 {
 	static const char *const names[JOB_PRIORITIES] = { "io", "io-read", "io-patient",
-							   "io-probe" };
+							   "io-probe", "decode" };
 	struct queue *q = arg;
 
 	pthread_setname_np(pthread_self(), names[q->priority]);
-	if (q->priority == JOB_BACKGROUND) /* on Linux this affects only the calling thread */
+	/* On Linux this affects only the calling thread. */
+	if (q->priority == JOB_BACKGROUND || q->priority == JOB_DECODE)
 		(void)setpriority(PRIO_PROCESS, 0, BACKGROUND_NICE);
 	pthread_mutex_lock(&q->pool->lock);
 	while (!q->pool->is_stopping) {
@@ -153,7 +154,7 @@ static struct queue *choose_queue(struct iopool *p, const struct job *j)
 	struct queue *q = &p->queues[j->disk][j->priority];
 	int n_max = j->priority == JOB_BACKGROUND ? IOPOOL_BACKGROUND_JOBS : p->queue_threads_max;
 
-	if (j->priority == JOB_PROBE)
+	if (j->priority == JOB_PROBE || j->priority == JOB_DECODE)
 		n_max = 1;
 	if (q->n_threads <= q->n_queued + q->n_running && q->n_threads < n_max)
 		(void)add_thread(q);
@@ -172,7 +173,7 @@ enum err iopool_new(int n_threads, struct iopool **out)
 	pthread_mutex_init(&p->lock, NULL);
 	pthread_cond_init(&p->idle, NULL);
 	for (int disk = 0; disk <= DISKS_MAX; disk++)
-		for (enum job_priority i = JOB_URGENT; i <= JOB_PROBE; i++) {
+		for (enum job_priority i = JOB_URGENT; i < JOB_PRIORITIES; i++) {
 			struct queue *q = &p->queues[disk][i];
 
 			*q = (struct queue){ .pool = p, .disk = disk, .priority = i };

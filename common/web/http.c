@@ -429,6 +429,13 @@ void http_reply(struct http_ask *a, const char *type, struct writer *w)
 
 /* ---- long answers ---------------------------------------------------------------------------- */
 
+void http_reply_text(struct http_ask *a, const char *type, struct job_text text)
+{
+	a->type = type;
+	a->body = text;
+	reply_body(a);
+}
+
 static void write_long(struct job *job)
 {
 	struct http_ask *a = CONTAINER_OF(job, struct http_ask, job);

@@ -52,6 +52,7 @@ void http_say(struct http_ask *, int code, const char *fmt, ...) printf_like(3, 
 /* Says 400 if one of these parameters, a list that ends in NULL, is no number; else false. */
 bool http_refuses_numbers(struct http_ask *, const char *const *names);
 void http_reply(struct http_ask *, const char *type, struct writer *); /* ends the writer */
+void http_reply_text(struct http_ask *, const char *type, struct job_text); /* takes the text */
 /* What would hold the loop up: fill() runs in a job, one at a time for each actor, and may read
  * only what does not change.  It does not run when too many wait, or he has gone. */
 void http_reply_long(struct http_ask *, const char *type, void (*fill)(void *arg, struct writer *),

@@ -2,7 +2,7 @@
  * to show: never out of bounds, whole wherever it is cut, and what is written is JSON. */
 #include "broker/http/offset_ranges.h"
 #include "broker/http/records_json.h"
-#include "broker/http/text_search.h"
+#include "broker/http/text/text_search.h"
 #include "common/base/json_read.h"
 #include "common/web/job_text.h"
 #include "common/web/request.h"
@@ -81,7 +81,8 @@ static void fill(void *batches, struct writer *w)
 
 	json_array(&j, NULL);
 	records_json_put(&j, &mem, &x);
-	x = (struct records_json){ x.batches, .count = 5, .to = 100, .text = STR("a") };
+	x = (struct records_json){ x.batches, .count = 5, .to = 100, .text = STR("a"),
+				   .decoding.is_on = true };
 	records_json_put(&j, &mem, &x);
 	json_close(&j);
 }

@@ -18,6 +18,7 @@ from lib import mirror
 from lib.clients import producer, send_ok
 from lib.cluster import NEVER_FENCED, expect, expect_eq, free_base_port, main, test, wait_for
 from lib.members import consumer
+from lib.schema_registry import SchemaRegistry, encode_avro_long, encode_avro_text, frame
 from lib.secure import Secure
 from lib.share_consumer import RELEASE, SHARE_CONF, ShareConsumer
 
@@ -294,6 +295,82 @@ def topics_are_listed_searched_and_followed():
         for path in (f"/topics/{urllib.parse.quote(EVIL)}", "/groups/%zz", "/nowhere"):
             visit(b, path, "There is no such")
             check_layout(b, "missing")
+
+
+def run_action(b, outcome):
+    """Submits the view's form and runs its action; returns the command that the dialog offers."""
+    b.click("#view .primary")
+    b.click("#run")
+    shows(b, "#outcome", outcome)
+    command = text(b, "#command")
+    shot(b, "outcome")
+    b.click("#cancel")
+    return command
+
+
+@test
+def a_topic_is_created_written_and_counted():
+    with watched({**SMALL, "http.actions.enable": "true"}, brokers=1, controllers=3, controller_conf=NEVER_FENCED) as c, page() as b:
+        b.open(f"http://{address(c, 1)}/console#/topics")
+        tab_to(b, "New topic")
+        b.keys(ENTER)
+        tab_to(b, "topic")
+        b.keys(f"orders{TAB}2{TAB}{TAB}retention.ms=86400000")
+        check_layout(b, "create")
+        expect_eq(run_action(b, "was created"), "weir topics create orders -p 2 -c retention.ms=86400000", "the command")
+        run_action(b, "exists")
+        visit(b, "/topics/orders/produce", "Headers")
+        b.click("#key")
+        b.keys(f"it's{TAB}1{TAB}a/b{ENTER}{EVIL}{TAB}source=a=b")
+        check_layout(b, "produce")
+        command = shlex.split(run_action(b, "partition 1 at offset 0"))
+        piped = pathlib.Path(c.dir, "record.json")
+        piped.write_text(command[2])
+        c.weir(*command[5:], str(piped))
+        records = [json.loads(line) for line in c.weir("topics", "consume", "orders", "-o", "jsonl").stdout.splitlines()]
+        expect_eq([(r["partition"], r["key"], r["value"], r["headers"]) for r in records],
+                  [(1, "it's", f"a/b\n{EVIL}", [{"key": "source", "value": "a=b"}])] * 2, "the records of the form and of its command")
+        reader = consumer(c, EVIL)
+        reader.commit(offsets=[TopicPartition("orders", 1, 1)], asynchronous=False)
+        reader.close()
+        visit(b, "/topics/orders", "Partitions 2 Replicas 1 Records 2", "24 h", f"{EVIL} Empty 0 1")
+        check_layout(b, "topic-readers")
+
+        visit(b, "/overview")
+        shows(b, "#controllers", "active", "standby")
+        standby = int(wait_for(lambda: re.search(r"(10\d) standby", text(b, "#controllers")), 60, "a standby")[1])
+        c.kill(standby)
+        shows(b, "#controllers", f"{standby} silent")
+        p = producer(c)
+
+        def has_rate():
+            send_ok(p, "orders", "x")
+            return re.search(r"Records in\s+[1-9]", text(b, "#traffic"))
+        wait_for(has_rate, 60, "the cluster's throughput")
+        check_layout(b, "overview")
+
+
+@test
+def records_are_decoded_and_their_markup_stays_text():
+    with SchemaRegistry() as registry, watched({"schema.registry.url": registry.url}, brokers=1) as c, page() as b:
+        fields = [{"name": "name", "type": "string"}, {"name": "id", "type": "long"}]
+        avro = registry.register("people-value", {"type": "record", "name": "Person", "fields": fields})
+        proto = registry.register("people-value", 'syntax = "proto3"; message Person { string nick = 1; }', "PROTOBUF")
+        plain = registry.register("people-value", {"type": "object"}, "JSON")
+        c.create("people", rf=1)
+        p = producer(c)
+        send_ok(p, "people", frame(avro, encode_avro_text(EVIL) + encode_avro_long(9007199254740993)), key=(4711).to_bytes(8, "big"))
+        send_ok(p, "people", frame(proto, bytes([0, 10, len(EVIL)]) + EVIL.encode()))
+        send_ok(p, "people", frame(plain, json.dumps({EVIL: "Müller"}).encode()), key="")
+        send_ok(p, "people", frame(99, b"\2" + EVIL.encode()))
+        b.open(f"http://{address(c, 1)}/console#/topics/people/messages")
+        shows(b, "#progress", "4 messages · 1 record not decoded")
+        b.run("document.querySelectorAll('#messages details').forEach((d) => d.open = true)")
+        shows(b, "#messages", f'"name": "{EVIL}", "id": 9007199254740993 }} AVRO · schema 1', f'"nick": "{EVIL}" }} PROTOBUF',
+              f'"{EVIL}": "Müller"', "key 4711 int64", f"{EVIL} undecoded · schema 99")
+        check_layout(b, "decoded")
+        for word in ("9007199254740993", "4711", "nick", "MÜLLER"):
+            visit(b, f"/topics/people/messages?text={word}", "1 message · 4 records searched · 1 record not decoded")
 
 
 @test

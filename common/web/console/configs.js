@@ -1,5 +1,5 @@
 // The effective configs of a topic or broker, with the source of each value.
-import { Table, badge, column, detail, el, input, nameColumn, offerAction, size, span } from "./ui.js";
+import { Table, badge, column, detail, el, form, input, nameColumn, offerAction, size, span } from "./ui.js";
 
 const POLL_MS = 5000;
 // The strongest first.
@@ -8,12 +8,10 @@ const SOURCES = { topic: "topic", broker: "broker, dynamic", cluster: "cluster, 
 // The form that sets a config of the topic that getTopic() names.
 export function configForm(getTopic, id) {
 	const setting = input(id, { required: true, pattern: ".+=.*", placeholder: "key=value", ariaLabel: "A config to set, as key=value", autocomplete: "off" });
-	const onsubmit = (e) => {
+	return form("setter", [setting, el("button", "Set …")], () => {
 		const topic = getTopic(), [, name, value] = setting.value.match(/^\s*(.*?)\s*=\s*(.*)$/);
-		e.preventDefault();
 		offerAction(`Change a config of ${topic}`, ["configs", "set", `topics/${topic}`, `${name}=${value}`], "configure", { topic, name, value });
-	};
-	return el("form.setter", { onsubmit }, setting, el("button", "Set …"));
+	});
 }
 
 const describeNoValue = (value) => value === "" ? "empty" : "not set";

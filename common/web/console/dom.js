@@ -18,6 +18,10 @@ export const badge = (text, tone = "") => el(`span.badge.${tone}`, text);
 export const detail = (text) => el("div.detail", text);
 export const pair = (name, value, tone = "") => [el("dt", name), el(`dd.${tone}`, value)];
 export const card = (...children) => el("section.card", ...children);
+export const form = (kind, children, submit) => el(`form.${kind}`, { onsubmit(e) {
+	e.preventDefault();
+	submit(e.target);
+} }, ...children);
 
 function patchNode(old, fresh) {
 	if (old.nodeName !== fresh.nodeName) return old.replaceWith(fresh);

@@ -18,22 +18,23 @@ const TIME_BEHIND = numberColumn("Time behind", "age_ms", (ms, x) => span(x.lag 
 // [{ topic, partitions }] as one line for each topic.
 export const partitionList = (topics) => topics.map((t) => el("div", topicLink(t.topic), el("span.soft", ` ${numberRuns(t.partitions)}`)));
 
-// The overview has this table too.
-export function showGroupTable(view, pageRows) {
+// With a topic: its readers, and their lag in it.
+export function showGroupTable(view, pageRows, topic = "") {
+	const series = (g) => `group lag${topic} ${g.group}`;
 	const table = new Table(view, {
-		title: "Consumer and share groups", sort: "-Lag", pageRows, text: (g) => g.group,
+		title: "Consumer and share groups", sort: "-Lag", pageRows, prefix: topic && "groups-", text: (g) => g.group,
 		columns: [
 			nameColumn("Group", "group", (g) => [link(g.group, ["groups", g.group]), g.share && badge("share")]),
 			column("State", "state"),
 			numberColumn("Members", "members"),
 			LAG,
-			extraColumn("trend", (g) => sparkline(`group lag ${g.group}`)),
+			extraColumn("trend", (g) => sparkline(series(g))),
 			TIME_BEHIND, STATUS,
 		],
 	});
-	view.poll("groups", { visible: true }, ({ groups, whole, filtered }) => {
+	view.poll("groups", { visible: true, topic }, ({ groups, whole, filtered }) => {
 		const behind = groups.filter((g) => g.lag > 0).length;
-		for (const g of groups) recordValue(`group lag ${g.group}`, getWholeLag(g));
+		for (const g of groups) recordValue(series(g), getWholeLag(g));
 		table.empty = !whole ? "A coordinator does not respond." : cluster.limited ? "Your ACLs allow no group." : "There are no groups yet.";
 		table.show(groups, behind && `${count(behind)} behind`, !whole && "some may be missing", filtered && HIDDEN_TOPICS);
 	});

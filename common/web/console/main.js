@@ -67,21 +67,21 @@ function drawVerdict(verdict, says, next) {
 
 // The balancer's advice passes its check, so it would stay unseen in the folded list.
 function drawPlan(checks) {
-	const [, plan, command] = checks?.find((f) => f.check === "balance")?.detail.match(/^(.*): (weir balancer \w+)$/) ?? [];
+	const [, plan, command] = checks.find((f) => f.check === "balance")?.detail.match(/^(.*): (weir balancer \w+)$/) ?? [];
 	$("plan").hidden = !plan;
 	patch($("plan").children[0], plan);
 	patch($("plan").children[1], command);
 }
 
 function drawCluster(c) {
-	const failing = (c.checks ?? []).filter((f) => f.grade !== "ok" && f.grade !== "unknown").map((f) => f.check);
-	const unknown = (c.checks ?? []).filter((f) => f.grade === "unknown").length;
+	const { checks = [] } = c, failing = checks.filter((f) => f.grade !== "ok" && f.grade !== "unknown").map((f) => f.check);
+	const unknown = checks.filter((f) => f.grade === "unknown").length;
 	const summary = list("; ", failing.length > 0 && `Failing checks: ${failing.join(", ")}`, unknown > 0 && `${unknown} unknown`);
 	drawVerdict(c.verdict ?? "", c.says, c.next);
-	drawPlan(c.checks);
+	drawPlan(checks);
 	$("checks").hidden = !c.checks;
 	patch($("checks").firstChild, `${summary || "All checks pass"}. Hosts: ${c.hosts}`);
-	patch($("checks").lastChild, (c.checks ?? []).flatMap((f) => pair(f.check, `${f.grade}: ${f.detail}`, f.grade)));
+	patch($("checks").lastChild, checks.flatMap((f) => pair(f.check, `${f.grade}: ${f.detail}`, f.grade)));
 	patch($("footer"), `Cluster ${c.cluster_id} as ${c.node.role} ${c.node.id} sees it. ` +
 		`${c.limited ? "" : `Controller ${c.controller} is active. `}Weir ${c.node.version}.` +
 		`${c.principal ? ` You are ${c.principal}${c.limited ? ", and see what your ACLs allow" : ""}.` : ""}`);
@@ -109,7 +109,7 @@ async function watchCluster() {
 }
 
 document.addEventListener("keydown", (e) => {
-	if (e.key !== "/" || e.ctrlKey || e.metaKey || e.target.matches("input:not([type=range])") || document.querySelector("dialog[open]")) return;
+	if (e.key !== "/" || e.ctrlKey || e.metaKey || e.target.matches("textarea, input:not([type=range])") || document.querySelector("dialog[open]")) return;
 	e.preventDefault();
 	document.querySelector($("overview").hidden ? "#view [type=search]" : "#filter")?.focus();
 });

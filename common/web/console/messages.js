@@ -61,7 +61,7 @@ class MessagePage {
 	}
 
 	draw() {
-		const { scan, tail, view } = this, errors = new Map([...scan.errors, ...tail.errors]);
+		const { scan, tail, view } = this, errors = new Map([...scan.errors, ...tail.errors]), undecoded = scan.undecoded + tail.undecoded;
 		const waiting = this.partitions.filter((p) => p.stable < p.end).map((p) => p.partition);
 		this.live.ariaPressed = String(!!view.params.live);
 		this.more.hidden = scan.isDone;
@@ -69,6 +69,7 @@ class MessagePage {
 		patch(this.status, list(" · ",
 			`${plural(this.messages.length, "message")}${this.isTrimmed ? " kept" : ""}`,
 			view.params.text && `${plural(scan.scanned + tail.scanned, "record")} searched`,
+			undecoded && `${plural(undecoded, "record")} not decoded`,
 			this.isSearching ? "searching …" : scan.isDone && `reached the ${this.isBackward ? "start" : "end"}`,
 			view.params.live && "following new records",
 			tail.skipped && `${plural(tail.skipped, "offset")} skipped to keep up`,

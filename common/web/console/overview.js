@@ -4,7 +4,7 @@ import { showGroupTable } from "./groups.js";
 import { log, readNewer, readOlder, rewind, untilNews } from "./metadata_log.js";
 import { drawPartition } from "./partition.js";
 import { drawTimeline } from "./timeline.js";
-import { $, button, clock, cluster, count, el, get, isBroker, offerAction, patch } from "./ui.js";
+import { $, addRates, badge, button, clock, cluster, count, el, get, isBroker, offerAction, patch, trafficCharts } from "./ui.js";
 
 const ROW_HEIGHT = 28, EVENTS_STEP = 200, GROUP_ROWS = 10;
 const state = {
@@ -33,8 +33,14 @@ function rewindBroker(b) {
 function drawBrokers() {
 	const { brokers, partitions } = cluster;
 	patch($("brokers"), (state.moment ? brokers.map(rewindBroker) : brokers).map(brokerCard));
+	patch($("controllers"), "Controllers ", cluster.controllers.map((c) => badge(`${c.id} ${c.state}, ${c.host}:${c.port}`, { active: "good", silent: "bad" }[c.state])));
 	$("balance").hidden = !partitions.not_preferred || partitions.under_replicated > 0 || !!state.moment;
 	patch($("balance"), `Move ${count(partitions.not_preferred)} back to the preferred leader …`);
+}
+
+function drawTraffic(total) {
+	addRates("cluster", total, total.time_ms, total.brokers.map((b) => b.id).join());
+	patch($("traffic"), trafficCharts("cluster", total));
 }
 
 // ---- partitions
@@ -157,6 +163,7 @@ export function showOverview(view) {
 	if (isBroker()) {
 		view.root.append(view.banner);
 		showGroupTable(view, GROUP_ROWS);
+		view.poll("brokers", {}, drawTraffic);
 	}
 	drawAll();
 	readPast();

@@ -6,20 +6,21 @@ const RANGES_MAX = 64, WINDOW_MAX = 100000, RESPONSE_MESSAGES = 200, STALLS_MAX 
 
 class Reader {
 	constructor(topic, text) {
-		Object.assign(this, { topic, text, pending: [], scanned: 0, stalls: 0, errors: new Map() });
+		Object.assign(this, { topic, text, pending: [], scanned: 0, undecoded: 0, stalls: 0, errors: new Map() });
 	}
 
 	// Reads some of the pending ranges, { partition, from, to }, and returns the messages that match.
 	// A range that fails is dropped, and its error is kept.
 	async read() {
 		const ranges = this.pending.slice(0, RANGES_MAX), { topic, text } = this;
-		const { partitions, scanned } = await get("search",
-			{ topic, text, count: RESPONSE_MESSAGES, ranges: ranges.map((r) => `${r.partition}:${r.from}-${r.to}`).join() });
+		const { partitions, scanned, undecoded } = await get("search",
+			{ topic, text, decode: true, count: RESPONSE_MESSAGES, ranges: ranges.map((r) => `${r.partition}:${r.from}-${r.to}`).join() });
 		// A leader returns nothing while a quota throttles the user.
 		this.stalls = partitions.every((p, i) => !p.error && p.next === ranges[i].from) ? this.stalls + 1 : 0;
 		if (this.stalls) await sleep(STALL_MS);
 		this.pending.splice(0, ranges.length);
 		this.scanned += scanned;
+		this.undecoded += undecoded;
 		partitions.forEach((p, i) => {
 			ranges[i].from = p.next;
 			if (p.error || this.stalls >= STALLS_MAX) this.errors.set(p.partition, p.error ?? "Its leader returns no records.");

@@ -1,6 +1,8 @@
 // The list of topics, and one topic with its partitions.
 import { replicaBox } from "./brokers.js";
 import { showConfigs } from "./configs.js";
+import { showCreate, showProduce } from "./form.js";
+import { showGroupTable } from "./groups.js";
 import { showMessages } from "./messages.js";
 import { Table, addFigures, addRates, badge, bytesPerSecond, cluster, column, count, extraColumn, link, list, messagesLink, nameColumn, numberColumn, perSecond, size, span, sparkline, topicLink, trafficCharts } from "./ui.js";
 
@@ -50,6 +52,7 @@ function showList(view) {
 			column("Health", (t) => -t.without_leader * 1e6 - t.under_replicated, healthBadge),
 		],
 	});
+	table.node.firstChild.append(link("New topic", ["topics"], { new: 1 }));
 	view.poll("topics", {}, (response) => table.show(response.topics.map((t) => addTopicRates(t, response)),
 		response.filtered && "as far as your ACLs allow", !response.whole && "a broker does not respond, so figures are incomplete"));
 }
@@ -73,27 +76,25 @@ function partitionTable(view, topic) {
 
 function showSummary(view, topic) {
 	const drawFigures = addFigures(view), table = partitionTable(view, topic);
-	let partitions = null, offsets = [];
-	const drawTable = () => partitions && table.show(partitions.map((p) => ({ ...offsets[p.partition], ...p })));
-	view.poll("topic", { topic }, (t) => {
-		addTopicRates(t, t);
-		drawFigures({ Partitions: count(t.partition_count), Replicas: t.replication_factor, Size: describeSize(t.bytes, t),
-			"With all replicas": describeSize(t.disk_bytes, t, t.without_size || !t.whole), Retention: describeRetention(t), Health: healthBadge(t),
-			"Read-only in mirror": t.read_only_in }, trafficCharts(`topic ${topic}`, t));
-		partitions = t.partitions;
-		drawTable();
-	});
-	view.poll("offsets", { topic }, (response) => {
-		offsets = response.partitions;
-		drawTable();
-	});
+	let t, offsets;
+	const draw = () => {
+		if (!t) return;
+		drawFigures({ Partitions: count(t.partition_count), Replicas: t.replication_factor, Records: (t.retention?.compact ? "≤ " : "") + count(offsets?.records),
+			Size: describeSize(t.bytes, t), "With all replicas": describeSize(t.disk_bytes, t, t.without_size || !t.whole),
+			Retention: describeRetention(t), Health: healthBadge(t), "Read-only in mirror": t.read_only_in }, trafficCharts(`topic ${topic}`, t));
+		table.show(t.partitions.map((p) => ({ ...offsets?.partitions[p.partition], ...p })));
+	};
+	view.poll("topic", { topic }, (response) => draw(t = addTopicRates(response, response)));
+	view.poll("offsets", { topic }, (response) => draw(offsets = response));
+	showGroupTable(view, 10, topic);
 }
 
 export function showTopics(view) {
 	const [, topic, tab] = view.parts;
-	if (topic === undefined) return showList(view);
-	view.heading(topic, { Summary: [topic], Messages: [topic, "messages"], Configs: [topic, "configs"] });
+	if (topic === undefined) return view.params.new ? showCreate(view) : showList(view);
+	view.heading(topic, { Summary: [topic], Messages: [topic, "messages"], Configs: [topic, "configs"], Produce: [topic, "produce"] });
 	if (tab === "messages") showMessages(view, topic);
 	else if (tab === "configs") showConfigs(view, { topic });
+	else if (tab === "produce") showProduce(view, topic);
 	else showSummary(view, topic);
 }

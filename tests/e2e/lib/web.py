@@ -14,13 +14,13 @@ def port(c, node):
     return int(re.findall(r" http ready .*port=(\d+)", c.log_text(node))[-1])
 
 
-def get(c, node, path, method="GET", login=None, tls=None, headers=None, host="127.0.0.1"):
+def get(c, node, path, method="GET", login=None, tls=None, headers=None, host="127.0.0.1", body=None):
     """Status, content type, body.  login: "user:password"; tls: a context."""
     at = {"host": host, "port": port(c, node), "timeout": 30 * PATIENCE}
     line = http.client.HTTPSConnection(**at, context=tls) if tls else http.client.HTTPConnection(**at)
     who = {"Authorization": "Basic " + base64.b64encode(login.encode()).decode()} if login else {}
     try:
-        line.request(method, path, headers={**who, **(headers or {})})
+        line.request(method, path, body, headers={**who, **(headers or {})})
         r = line.getresponse()
         return r.status, r.headers["Content-Type"], r.read().decode()
     finally:
