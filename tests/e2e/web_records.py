@@ -5,6 +5,7 @@ import json
 import os
 import signal
 import socket
+import subprocess
 import sys
 import tempfile
 from urllib.parse import urlencode
@@ -13,7 +14,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import TopicPartition
 from lib.certs import Authority
 from lib.clients import producer, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, is_alive, main, test, wait_for
+from lib.cluster import BUILD, Cluster, expect, expect_eq, is_alive, main, test, wait_for
 from lib.members import consumer
 from lib.schema_registry import SchemaRegistry, encode_avro_long, encode_avro_text, frame
 from lib.secure import Secure
@@ -92,6 +93,18 @@ def records_are_decoded_over_tls_with_credentials():
             expect_eq([json.loads(first[part]["text"]) for part in ("key", "value")], ["k1", {"name": "Alice", "id": 4711}], "the record")
             shown = get(c, 1, "/v1/configs?broker=1")[2]
             expect("basic.auth.user.info" in shown and PASSWORD not in shown + c.log_text(1), "the password is shown")
+
+
+@test
+def bad_registry_options_are_refused():
+    with tempfile.TemporaryDirectory() as folder:
+        for options, phrase in ((f"url=http://weir:{PASSWORD}@127.0.0.1:1", "basic.auth.user.info"), ("url=127.0.0.1:1", "https://HOST:PORT"),
+                                (f"url=https://127.0.0.1:1\nschema.registry.ssl.truststore.location={folder}/absent", "absent")):
+            with open(f"{folder}/broker.properties", "w") as f:
+                f.write(f"node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.dirs={folder}\n"
+                        f"controller.quorum.bootstrap.servers=127.0.0.1:1\nschema.registry.{options}\n")
+            done = subprocess.run([f"{BUILD}/weir-broker", f.name, "--check-config"], capture_output=True, text=True, timeout=60, check=False)
+            expect(done.returncode == 1 and phrase in done.stderr and PASSWORD not in done.stderr, f"{options}: {done.stderr}")
 
 
 @test

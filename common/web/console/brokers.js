@@ -35,7 +35,7 @@ function brokerCard(b, usage, time) {
 
 export function showBrokers(view) {
 	const [, broker] = view.parts, cards = el("div.view");
-	if (broker !== undefined) {
+	if (broker) {
 		view.heading(`Broker ${broker}`);
 		return showConfigs(view, { broker });
 	}

@@ -1,4 +1,4 @@
-// The forms that choose a position in a topic, create a topic and produce a record.
+// The forms for a position in a topic, a new topic and a new record.
 import { card, el, form, input, localTime, offerAction, quote } from "./ui.js";
 
 export const field = (label, control) => el("label.field", el("span", label), control);

@@ -35,7 +35,7 @@ export function showGroupTable(view, pageRows, topic = "") {
 	view.poll("groups", { visible: true, topic }, ({ groups, whole, filtered }) => {
 		const behind = groups.filter((g) => g.lag > 0).length;
 		for (const g of groups) recordValue(series(g), getWholeLag(g));
-		table.empty = !whole ? "A coordinator does not respond." : cluster.limited ? "Your ACLs allow no group." : "There are no groups yet.";
+		table.empty = !whole ? "A coordinator does not respond." : topic ? "None." : cluster.limited ? "Your ACLs allow no group." : "There are no groups yet.";
 		table.show(groups, behind && `${count(behind)} behind`, !whole && "some may be missing", filtered && HIDDEN_TOPICS);
 	});
 	table.node.id = "groups";
@@ -84,7 +84,7 @@ function showSummary(view, group) {
 
 export function showGroups(view) {
 	const [, group, tab] = view.parts;
-	if (group === undefined) {
+	if (!group) {
 		view.heading();
 		return showGroupTable(view, 50);
 	}

@@ -113,7 +113,6 @@ document.addEventListener("keydown", (e) => {
 	e.preventDefault();
 	document.querySelector($("overview").hidden ? "#view [type=search]" : "#filter")?.focus();
 });
-$("remedy").nextSibling.onclick = () => copy($("remedy"));
-$("plan").lastChild.onclick = () => copy($("plan").children[1]);
+$("next").lastChild.onclick = $("plan").lastChild.onclick = (e) => copy(e.target.previousSibling);
 addEventListener("hashchange", openView);
 watchCluster();

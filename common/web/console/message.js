@@ -10,7 +10,7 @@ const formatRow = (f) => f && f.format !== "text" && pair("", list(" · ", f.for
 // Indents JSON token by token.  Numbers are never converted, so every digit stays as it was written.
 function formatJson(text) {
 	try {
-		JSON.parse(text);
+		JSON.parse(text.trim());
 	} catch {
 		return [text];
 	}

@@ -33,7 +33,7 @@ function rewindBroker(b) {
 function drawBrokers() {
 	const { brokers, partitions } = cluster;
 	patch($("brokers"), (state.moment ? brokers.map(rewindBroker) : brokers).map(brokerCard));
-	patch($("controllers"), "Controllers ", cluster.controllers.map((c) => badge(`${c.id} ${c.state}, ${c.host}:${c.port}`, { active: "good", silent: "bad" }[c.state])));
+	patch($("controllers"), "Controllers ", cluster.controllers.map((c) => badge(`${c.id} ${c.state}`, { active: "good", silent: "bad" }[c.state])));
 	$("balance").hidden = !partitions.not_preferred || partitions.under_replicated > 0 || !!state.moment;
 	patch($("balance"), `Move ${count(partitions.not_preferred)} back to the preferred leader …`);
 }

@@ -4,7 +4,7 @@ import { showConfigs } from "./configs.js";
 import { showCreate, showProduce } from "./form.js";
 import { showGroupTable } from "./groups.js";
 import { showMessages } from "./messages.js";
-import { Table, addFigures, addRates, badge, bytesPerSecond, cluster, column, count, extraColumn, link, list, messagesLink, nameColumn, numberColumn, perSecond, size, span, sparkline, topicLink, trafficCharts } from "./ui.js";
+import { Table, addFigures, addRates, badge, button, bytesPerSecond, cluster, column, count, extraColumn, link, list, messagesLink, nameColumn, numberColumn, perSecond, size, span, sparkline, topicLink, trafficCharts } from "./ui.js";
 
 const CENTURY_MS = 3.2e12;
 const isInternal = (t) => t.name.startsWith("__");
@@ -52,7 +52,7 @@ function showList(view) {
 			column("Health", (t) => -t.without_leader * 1e6 - t.under_replicated, healthBadge),
 		],
 	});
-	table.node.firstChild.append(link("New topic", ["topics"], { new: 1 }));
+	table.node.firstChild.append(button("New topic", () => view.go({ new: 1 })));
 	view.poll("topics", {}, (response) => table.show(response.topics.map((t) => addTopicRates(t, response)),
 		response.filtered && "as far as your ACLs allow", !response.whole && "a broker does not respond, so figures are incomplete"));
 }
@@ -91,7 +91,7 @@ function showSummary(view, topic) {
 
 export function showTopics(view) {
 	const [, topic, tab] = view.parts;
-	if (topic === undefined) return view.params.new ? showCreate(view) : showList(view);
+	if (!topic) return view.params.new ? showCreate(view) : showList(view);
 	view.heading(topic, { Summary: [topic], Messages: [topic, "messages"], Configs: [topic, "configs"], Produce: [topic, "produce"] });
 	if (tab === "messages") showMessages(view, topic);
 	else if (tab === "configs") showConfigs(view, { topic });
