@@ -17,7 +17,7 @@ struct http_client_conf {
 };
 
 struct http_client {
-	/* ERR_OK for every HTTP status.  The body is valid until the next call.  `why` has no secret. */
+	/* ERR_OK for any HTTP status.  The body lasts until the next call.  `why` has no secret. */
 	enum err (*get)(struct http_client *, const char *path, int *status, struct str *body,
 			struct text *why);
 	int64_t (*read_clock_ms)(struct http_client *); /* monotonic, for the caller's retries */
