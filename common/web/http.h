@@ -13,6 +13,7 @@ struct http;
 struct http_ask {
 	struct env *env; /* the actor's */
 	struct http_request request;
+	struct str content; /* the request's body, in mem */
 	struct conn *conn; /* NULL: he has gone; never within asked() */
 	bool is_local;     /* he has come to a loopback address */
 	struct arena mem;  /* the answerer's, until release */
@@ -30,6 +31,7 @@ struct http_ask {
 	void *fill_arg;
 	const char *type;
 	struct job_text body;
+	char *received; /* content.at; NULL until the head is whole */
 	size_t n, n_sent;
 	char head[HTTP_HEAD_BYTES_MAX];
 };
@@ -50,6 +52,7 @@ void http_say(struct http_ask *, int code, const char *fmt, ...) printf_like(3, 
 /* Says 400 if one of these parameters, a list that ends in NULL, is no number; else false. */
 bool http_refuses_numbers(struct http_ask *, const char *const *names);
 void http_reply(struct http_ask *, const char *type, struct writer *); /* ends the writer */
+void http_reply_text(struct http_ask *, const char *type, struct job_text); /* takes the text */
 /* What would hold the loop up: fill() runs in a job, one at a time for each actor, and may read
  * only what does not change.  It does not run when too many wait, or he has gone. */
 void http_reply_long(struct http_ask *, const char *type, void (*fill)(void *arg, struct writer *),
