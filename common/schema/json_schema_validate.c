@@ -196,11 +196,12 @@ static bool check_exclusive(const struct scope *s, const struct json_value *keyw
 
 static bool check_multiple(const struct scope *s, const struct json_value *keyword)
 {
-	long double v = get_number(s->value);
+	long double v = get_number(s->value), divisor = get_number(keyword);
 	/* 19.99 is a multiple of 0.01, but neither is exact in binary. */
-	long double tolerance = keyword->kind == JSON_INT ? 0 : fabsl(v) * LDBL_EPSILON;
+	long double tolerance =
+		keyword->kind == JSON_INT ? 0 : fminl(fabsl(v) * LDBL_EPSILON, divisor / 1000);
 
-	return fabsl(remainderl(v, get_number(keyword))) <= tolerance || reject_keyword(s, keyword);
+	return fabsl(remainderl(v, divisor)) <= tolerance || reject_keyword(s, keyword);
 }
 
 /* PCRE2 calls this before each item of a pattern, so backtracking counts against the budget. */
