@@ -64,7 +64,7 @@ PKGS += libcurl jose jansson rdkafka
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
 ifneq ($(filter e2e combined interop% upgrade pages packages perf% fuzz fuzz-save sim-chance format changed,$(GOALS)),)
-$(shell sh deploy/setup.sh build test $(if $(filter packages interop% perf-app perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) \
+$(shell sh deploy/setup.sh build test $(if $(filter packages interop% perf-app perf-schemas perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) \
 	$(if $(filter perf-sick,$(GOALS)),sick) >&2)
 endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
@@ -148,7 +148,7 @@ pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstr
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-mirror sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
 	quick changed test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror perf-share perf-sustained perf-metadata \
-	sim-balancer perf-balance perf-sick perf-app \
+	sim-balancer perf-balance perf-sick perf-app perf-schemas \
 	interop-mirror arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -398,6 +398,8 @@ perf-tls: all tools ## what TLS costs: the same load in the clear and with it, b
 	BUILD=$(abspath $(B)) tests/perf/tls.py
 perf-throttles: all ## the rate that a throttled move achieves
 	BUILD=$(abspath $(B)) tests/perf/throttles.py
+perf-schemas: all ## decoding Avro, Protobuf and JSON Schema records, beside confluent-kafka in Python
+	BUILD=$(abspath $(B)) tests/perf/schemas.py
 perf-balance: all ## produce latency during the balancer's moves, and during the same moves without a throttle
 	BUILD=$(abspath $(B)) tests/perf/balance.py
 perf-metadata: all ## what one metadata change of each kind costs among few and among many
