@@ -2,7 +2,7 @@
  * to show: never out of bounds, whole wherever it is cut, and what is written is JSON. */
 #include "broker/http/offset_ranges.h"
 #include "broker/http/records_json.h"
-#include "broker/http/text/text_search.h"
+#include "common/base/text_search.h"
 #include "common/base/json_read.h"
 #include "common/web/job_text.h"
 #include "common/web/request.h"

@@ -3,7 +3,7 @@
  *
  * Calls with a registry may block.  It may be NULL. */
 #pragma once
-#include "broker/http/text/text_search.h"
+#include "common/base/text_search.h"
 #include "common/schema/registry.h"
 #include "common/web/json_write.h"
 

@@ -1,4 +1,4 @@
-#include "broker/http/text/text_search.h"
+#include "common/base/text_search.h"
 
 #include "common/base/text.h"
 #include "common/base/utf8.h"
