@@ -6,6 +6,8 @@
 #pragma once
 #include "common/base/text.h"
 
+#define SCHEMAS_TOPIC "_schemas" /* where registries keep their data by default */
+
 struct http_client;
 struct schema_registry;
 

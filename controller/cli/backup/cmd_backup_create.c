@@ -1,6 +1,7 @@
 /* cmd_backup_create.c - weir backup create: one more generation in a backup directory. */
 #include "common/base/uuid_pb.h"
 #include "common/meta/restoring.h"
+#include "common/schema/registry.h"
 #include "controller/cli/backup/backup_copy.h"
 #include "controller/cli/backup/backup_offsets.h"
 #include "controller/cli/backup/backup_prune.h"
@@ -122,6 +123,16 @@ static int check_source(struct create_run *r)
 	return view_has_topics(cli, v, cli->args + 1, cli->n_args - 1);
 }
 
+static void warn_of_missing_schemas(const struct create_run *r)
+{
+	if (image_topic_named(r->cluster.view.image, STR(SCHEMAS_TOPIC)) &&
+	    !is_chosen(r->cli, STR(SCHEMAS_TOPIC)))
+		fputs("warning: this run leaves out " SCHEMAS_TOPIC
+		      ", the schema registry's topic. Restored records cannot be decoded without "
+		      "their schemas: name it too\n",
+		      stderr);
+}
+
 static int plan_generation(struct create_run *r)
 {
 	const struct view *v = &r->cluster.view;
@@ -140,6 +151,7 @@ static int plan_generation(struct create_run *r)
 	r->copy = (struct backup_copy){ .cluster = &r->cluster,
 					.dir = &r->dir,
 					.generation = r->next.generation };
+	warn_of_missing_schemas(r);
 	backup_settings_save(&r->cluster, &r->next);
 	for (int32_t i = 0; i < v->image->n_topics; i++) {
 		const struct image_topic *t = image_topic_at(v->image, i);

@@ -3,6 +3,7 @@
 
 #include "common/base/map.h"
 #include "common/meta/security/acls.h"
+#include "common/schema/registry.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/mirror/source_topics.h"
@@ -74,15 +75,36 @@ static void judge_topic(struct mirror_preview *p, const struct image *here,
 	p->n_denied += !t->is_copied;
 }
 
+/* Another mirror may copy the topic. */
+static void warn_of_missing_schemas(const struct image *here, const char *reason)
+{
+	const struct image_topic *local = image_topic_named(here, STR(SCHEMAS_TOPIC));
+
+	if (reason && !(local && local->mirror))
+		fprintf(stderr,
+			"warning: the mirror leaves out " SCHEMAS_TOPIC
+			", the schema registry's topic: %s. Copied records cannot be decoded "
+			"without their schemas\n",
+			reason);
+}
+
 static void match_topics(struct mirror_preview *p, const Weir__MirrorRecord *record,
 			 const struct image *here, struct cluster_probe *source)
 {
 	struct listed_topics all = source_topics_list(source, record, here);
 
 	p->topics = arena_must(&p->cli->mem, sizeof(*p->topics) * (size_t)all.n + 1);
-	for (int32_t i = 0; i < all.n; i++)
-		if (all.v[i].is_selected)
+	for (int32_t i = 0; i < all.n; i++) {
+		const char *problem = all.v[i].is_excluded ? "--exclude-topics matches it"
+							   : "--topics does not match it";
+
+		if (all.v[i].is_selected) {
 			judge_topic(p, here, &all.v[i]);
+			problem = p->topics[p->n_topics - 1].problem;
+		}
+		if (str_eq(all.v[i].metadata->name, STR(SCHEMAS_TOPIC)))
+			warn_of_missing_schemas(here, problem);
+	}
 }
 
 static void match_groups(struct mirror_preview *p, const Weir__MirrorRecord *record,
