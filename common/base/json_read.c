@@ -68,7 +68,13 @@ enum err json_read(struct arena *mem, struct str text, struct json_value **out, 
 enum err json_read_data(struct arena *mem, struct str text, size_t values_max,
 			struct json_value **out, size_t *at)
 {
-	struct read r = { mem, text.at, text.n, 0, JSON_NEST_MAX, values_max, true, false };
+	return json_read_nested(mem, text, values_max, JSON_NEST_MAX, out, at);
+}
+
+enum err json_read_nested(struct arena *mem, struct str text, size_t values_max, int depth_max,
+			  struct json_value **out, size_t *at)
+{
+	struct read r = { mem, text.at, text.n, 0, depth_max, values_max, true, false };
 
 	return read_document(r, out, at);
 }
@@ -251,8 +257,10 @@ static enum err read_many(struct read *r, struct json_value *v, char closing)
 		skip_blanks(r);
 		if (closing == '}' && ((e = read_text(r, &one->key)) || !take(r, ':')))
 			return e ? e : ERR_CORRUPT;
+		one->source.at = r->text + r->at;
 		if ((e = read_value(r, one)))
 			return e;
+		one->source.n = (size_t)(r->text + r->at - one->source.at);
 		end = &one->next;
 		v->n++;
 	} while (take(r, ','));

@@ -16,6 +16,7 @@ struct json_value {
 	int64_t number;                  /* of JSON_INT and JSON_BOOL */
 	struct str text;                 /* of JSON_TEXT; of a number, as it was written */
 	struct str key;                  /* its name, in an object */
+	struct str source;               /* of a member or an element: a view of the input */
 	struct json_value *first, *next; /* of lists and objects; the sibling */
 	int n;
 };
@@ -25,6 +26,9 @@ must_check enum err json_read(struct arena *, struct str text, struct json_value
 /* The same for data: texts may contain \u0000.  ERR_LIMIT: it has more than values_max values. */
 must_check enum err json_read_data(struct arena *, struct str text, size_t values_max,
 				   struct json_value **out, size_t *at);
+/* The same with another limit than JSON_NEST_MAX. */
+must_check enum err json_read_nested(struct arena *, struct str text, size_t values_max,
+				     int depth_max, struct json_value **out, size_t *at);
 /* Only what RFC 8259 allows, \u0000 included.  ERR_UNSUPPORTED: a value is deeper than depth_max.
  * ERR_LIMIT: the arena is full. */
 must_check enum err json_read_strict(struct arena *, struct str text, int depth_max,

@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 	struct str text = { (const char *)bytes, n }, plain;
 	struct str field = { n ? text.at : "", size_min(n, FIELD_BYTES_MAX) };
 	struct topic_record_header header = { field, field };
-	struct topic_record record = { field, 1, 2, 0, field, field, &header, 1 };
+	struct topic_record record = { field, 1, 2, 0, field, field, &header, 1, NULL };
 	struct byte_buffer out = { 0 };
 	struct record_format format;
 	struct arena mem;

@@ -124,7 +124,7 @@ static int cmd_profile_list(struct cli *cli)
 }
 
 /* A list of the harmless options, because a file may hold secrets under any name. */
-static bool may_show(struct str key)
+static bool may_show(struct str key, struct str value)
 {
 	static const char *const endings[] = { ".location",  ".type",      ".file",
 					       ".protocol",  ".protocols", ".mechanism",
@@ -133,7 +133,7 @@ static bool may_show(struct str key)
 	for (size_t i = 0; i < ARRAY_LEN(endings); i++)
 		if (str_has_suffix(key, str_of(endings[i])))
 			return true;
-	return false;
+	return str_eq(key, STR("schema.registry.url")) && !memchr(value.at, '@', value.n);
 }
 
 static void add_pair(struct out *o, const char *key, struct str value)
@@ -153,7 +153,7 @@ static void add_options(struct out *o, struct str options)
 		if (line.value.n > 0 && memchr(line.key.at, '.', line.key.n) &&
 		    !str_has_prefix(line.key, STR("bootstrap.")))
 			add_pair(o, cli_z(o->cli, line.key),
-				 may_show(line.key) ? line.value : STR("(hidden)"));
+				 may_show(line.key, line.value) ? line.value : STR("(hidden)"));
 	properties_free(lines);
 }
 
@@ -316,6 +316,7 @@ const struct cmd profile_commands[] = {
 		       "SCRAM-SHA-256 (the default), SCRAM-SHA-512 or PLAIN" },
 		     { "tls", 0, NULL, "use TLS, and trust the system's CAs" },
 		     { "ca", 0, "FILE", "use TLS, and trust the CAs in this PEM file" },
+		     { "schema-registry", 0, "URL", "the cluster's schema registry" },
 		     { "replace", 0, NULL, "overwrite a profile of this name" } } },
 	{ "profile use", "NAME|HOST:PORT,... [CONTROLLER:PORT,...]", 1, 2,
 	  "choose the cluster that weir uses without -b",

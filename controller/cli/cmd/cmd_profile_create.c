@@ -190,6 +190,20 @@ static int write_login(struct cli *cli, struct text *t, struct str file)
 	return CLI_OK;
 }
 
+/* Replacing the file's URL would send the file's credentials to another registry. */
+static int write_registry(struct cli *cli, struct text *t, struct str file)
+{
+	const char *url = cli_flag(cli, "schema-registry");
+
+	if (url && !str_null(properties_get(cli, file, "schema.registry.url")))
+		return cli_fail(
+			cli, CLI_USAGE,
+			"give either --schema-registry or schema.registry.url in --command-config");
+	if (url)
+		write_option(cli, t, STR("schema.registry.url"), str_of(url));
+	return CLI_OK;
+}
+
 static int compose_profile(struct cli *cli, struct text *t)
 {
 	const char *path = cli_flag(cli, "command-config");
@@ -204,7 +218,7 @@ static int compose_profile(struct cli *cli, struct text *t)
 		if ((code = write_addresses(cli, t, file)) || (code = copy_options(cli, t, file)))
 			return code;
 		write_protocol(cli, t, file);
-		if ((code = write_login(cli, t, file)))
+		if ((code = write_registry(cli, t, file)) || (code = write_login(cli, t, file)))
 			return code;
 	}
 	if (t->cut || file.n >= PROFILE_BYTES_MAX)

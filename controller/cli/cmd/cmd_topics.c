@@ -438,6 +438,15 @@ const struct cmd topics_commands[] = {
 		     { "acks", 0, "all|1|0", "the acknowledgements to wait for (default: all)" },
 		     { "compression", 'z', "CODEC",
 		       "none (the default), gzip, snappy, lz4 or zstd" },
+		     { "value-schema", 0, "SCHEMA",
+		       "encode JSON values: latest, an id, SUBJECT or SUBJECT:VERSION" },
+		     { "key-schema", 0, "SCHEMA", "encode JSON keys in the same way" },
+		     { "value-message", 0, "NAME",
+		       "the Protobuf message of values (default: the first)" },
+		     { "key-message", 0, "NAME",
+		       "the Protobuf message of keys (default: the first)" },
+		     { "schema-registry", 0, "URL",
+		       "the schema registry (default: schema.registry.url)" },
 		     FLAG_PROPERTY } },
 	{ "topics consume", "TOPIC...", 1, CLI_ARGS_MAX, "print the records of topics",
 	  "Prints each value on a line, from the first record to the current end, and exits.\n"
@@ -454,6 +463,8 @@ const struct cmd topics_commands[] = {
 	  "weir topics consume orders -g billing -n 100\n"
 	  "weir topics consume orders --share -g workers --follow",
 	  .json = "RecordList[topic:str partition:int offset:int timestamp:int? key:any value:any "
+		  "headers:[{key:any value:any}]] | DecodedRecordList[topic:str partition:int "
+		  "offset:int timestamp:int? key:any key_schema:any value:any value_schema:any "
 		  "headers:[{key:any value:any}]]",
 	  .complete = COMPLETE_TOPICS, .run = cmd_topics_consume,
 	  .flags = { { "from", 0, "earliest|latest|OFFSET|TIME",
@@ -471,6 +482,11 @@ const struct cmd topics_commands[] = {
 		     { "format", 'F', "PATTERN", "a format string for each record" },
 		     { "null", 0, "MARKER",
 		       "print this for a null key or value (default: nothing)" },
+		     { "decode", 0, NULL, "print Avro, Protobuf and JSON Schema records as JSON" },
+		     { "schema-registry", 0, "URL",
+		       "decode with this registry (default: schema.registry.url)" },
+		     { "search", 0, "TEXT",
+		       "print only records with this text in the key, value or a header" },
 		     FLAG_PROPERTY } },
 	{ "topics redrive", "TOPIC", 1, 1, "send the dead letters in a topic back to their topics",
 	  "Sends the dead letters that exist at its start, each to the partition that it came\n"

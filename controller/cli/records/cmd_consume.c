@@ -488,7 +488,8 @@ static void explain_missing_records(struct consume_printer *r)
 	if (c->code || c->printer.output.error || c->follows || !is_complete(r) ||
 	    c->printer.count == c->printer.count_max)
 		return;
-	if (c->printer.count == 0 && c->has_nonempty_range && !c->group)
+	if (c->printer.count == 0 && c->has_nonempty_range && !c->group &&
+	    !c->printer.search.text.n)
 		fputs("note: no record has these offsets: transaction markers, aborted records and "
 		      "compacted ones use offsets too\n",
 		      stderr);
@@ -505,8 +506,8 @@ int consume_sink_run(struct cli *cli, const struct consume_sink *sink, int *endi
 
 	record_printer_init(&c->printer, cli);
 	if (!(code = read_flags(&r)) && !(code = bootstrap_check_cluster(cli, NULL)) &&
-	    !(code = open_client(&r)) && !(code = open_topics(c)) &&
-	    !(code = consume_watch_start(c)) &&
+	    !(code = record_printer_open_registry(&c->printer)) && !(code = open_client(&r)) &&
+	    !(code = open_topics(c)) && !(code = consume_watch_start(c)) &&
 	    !(code = c->group ? consume_group_join(c) : start_simple_consumer(&r))) {
 		stop_signal_catch();
 		print_records(&r);

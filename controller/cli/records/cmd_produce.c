@@ -7,6 +7,7 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/records/produce_input.h"
 #include "controller/cli/records/record_client.h"
+#include "controller/cli/records/record_schemas.h"
 #include "controller/cli/records/stop_signal.h"
 
 #include <inttypes.h>
@@ -28,6 +29,7 @@ struct partition_total {
 struct produce {
 	struct cli *cli;
 	struct produce_input input;
+	struct record_encoder encoder;
 	rd_kafka_t *client;
 	struct record_topic topic;
 	const char *acks, *codec;
@@ -231,6 +233,7 @@ static int connect_to_topic(struct produce *p)
 	int code;
 
 	if ((code = bootstrap_check_cluster(p->cli, NULL)) ||
+	    (code = record_encoder_open(&p->encoder, p->cli, p->cli->args[0])) ||
 	    (code = open_client(p, BATCH_BYTES_DEFAULT)))
 		return code;
 	if (partition >= p->topic.n_partitions)
@@ -279,13 +282,15 @@ static const char *check_record(struct produce *p, const struct topic_record *r,
 	return NULL;
 }
 
-static void send_record(struct produce *p, const struct topic_record *r)
+static void send_record(struct produce *p, struct topic_record *r)
 {
+	const char *problem = record_encoder_encode(&p->encoder, r);
 	int64_t bytes = count_record_bytes(r);
-	const char *problem = check_record(p, r, bytes);
 	void *line = (void *)(uintptr_t)p->input.splitter.number;
 	rd_kafka_resp_err_t e = RD_KAFKA_RESP_ERR_NO_ERROR;
 
+	if (!problem)
+		problem = check_record(p, r, bytes);
 	/* The queue is full only if --property has made it smaller than our own limits. */
 	while (!problem &&
 	       (e = record_client_produce(p->client, &p->topic, r, line)) ==
@@ -417,6 +422,7 @@ int cmd_topics_produce(struct cli *cli)
 		record_client_name_silent(cli);
 	close_client(&p);
 	produce_input_close(&p.input);
+	record_encoder_close(&p.encoder);
 	mem_free(p.totals);
 	if (ending_signal)
 		fflush(stdout);

@@ -560,7 +560,8 @@ int consume_share_run(struct cli *cli)
 	int ending_signal = 0;
 
 	record_printer_init(&r.printer, cli);
-	if (!(r.code = read_flags(&r)) && !(r.code = check_cluster(&r)))
+	if (!(r.code = read_flags(&r)) && !(r.code = check_cluster(&r)) &&
+	    !(r.code = record_printer_open_registry(&r.printer)))
 		ending_signal = consume_records(&r);
 	record_printer_fini(&r.printer);
 	mem_free(r.held);

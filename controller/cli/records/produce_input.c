@@ -85,6 +85,8 @@ int produce_input_open(struct cli *cli, struct produce_input *in)
 	*in = (struct produce_input){ .is_json = format && strcmp(format, "jsonl") == 0,
 				      .names_format = format != NULL,
 				      .repartitions = cli_switch(cli, "repartition") };
+	in->json_fields = (cli_switch(cli, "key-schema") ? 1u << RECORD_KEY : 0) |
+			  (cli_switch(cli, "value-schema") ? 1u << RECORD_VALUE : 0);
 	in->splitter.record_bytes_max = in->is_json ? JSON_LINE_BYTES_MAX : PRODUCE_INPUT_BYTES_MAX;
 	arena_init(&in->mem, 4 * in->splitter.record_bytes_max);
 	if (format && !in->is_json && strcmp(format, "text") != 0)
@@ -188,7 +190,7 @@ static const char *parse_json(struct produce_input *in, struct str line, struct 
 	const char *problem;
 
 	arena_reset(&in->mem);
-	if ((problem = record_json_parse(&in->mem, line, r)))
+	if ((problem = record_json_parse(&in->mem, line, in->json_fields, r)))
 		return problem;
 	if (given->partition >= 0 || in->repartitions)
 		r->partition = given->partition;
@@ -208,6 +210,13 @@ static const char *parse_json(struct produce_input *in, struct str line, struct 
 	return NULL;
 }
 
+/* A blank line is no JSON, but it may be the marker of --null. */
+static bool is_skipped(const struct produce_input *in, struct str line)
+{
+	return (in->is_json || in->json_fields & 1u << RECORD_VALUE) && !str_trim(line).n &&
+	       !str_eq(line, in->null_text);
+}
+
 bool produce_input_next(struct produce_input *in, struct topic_record *r)
 {
 	static const char *const problems[] = {
@@ -225,7 +234,7 @@ bool produce_input_next(struct produce_input *in, struct topic_record *r)
 		return false;
 	do
 		split = record_splitter_next(&in->splitter, &text);
-	while (split == SPLIT_RECORD && in->is_json && !str_trim(text).n);
+	while (split == SPLIT_RECORD && is_skipped(in, text));
 	if (split != SPLIT_RECORD) {
 		in->problem = problems[split];
 		return false;

@@ -9,6 +9,7 @@
 struct produce_input {
 	int fd;
 	bool is_json, names_format, repartitions, has_warned_of_seconds;
+	unsigned json_fields;                /* for record_json_parse */
 	struct str key_separator, null_text; /* null: not given */
 	struct topic_record given;           /* the parts that flags set for every record */
 	struct record_splitter splitter;

@@ -113,6 +113,14 @@ const char *record_format_parse(struct arena *mem, struct str text, struct recor
 	return problem;
 }
 
+bool record_format_has_text(const struct record_format *f, const char *letters)
+{
+	for (const struct record_format_part *p = f->parts; p < f->parts + f->n_parts; p++)
+		if (p->letter && strchr(letters, p->letter) && p->encoding == ENCODING_RAW)
+			return true;
+	return false;
+}
+
 /* ---- writing --------------------------------------------------------------------------------- */
 
 static void write_hex(struct str s, struct byte_buffer *out)
@@ -139,6 +147,25 @@ static void write_bytes(const struct record_format *f, enum field_encoding encod
 		byte_buffer_add_escaped(out, s, text_shown);
 	else
 		byte_buffer_add(out, s);
+}
+
+static void write_field(const struct record_format *f, enum field_encoding encoding,
+			const struct topic_record *r, int which, struct byte_buffer *out)
+{
+	const struct decoded_field *d = record_get_decoded(r, which);
+
+	if (!d || encoding != ENCODING_RAW) {
+		write_bytes(f, encoding, which == RECORD_KEY ? r->key : r->value, out);
+		return;
+	}
+	if (!d->is_json) {
+		byte_buffer_add(out, STR("[schema "));
+		byte_buffer_add(out, str_of(d->schema.id));
+		byte_buffer_add(out, STR(": "));
+		byte_buffer_add_escaped(out, str_of(d->schema.note), text_shown);
+		byte_buffer_add(out, d->text.n ? STR("] ") : STR("]"));
+	}
+	write_bytes(f, encoding, d->text, out);
 }
 
 static void write_headers(const struct record_format *f, enum field_encoding encoding,
@@ -186,10 +213,10 @@ void record_format_write(const struct record_format *f, const struct topic_recor
 		case 'o': byte_buffer_add_number(out, r->offset); break;
 		case 'T': byte_buffer_add_number(out, r->timestamp_ms); break;
 		case 'd': write_date(r->timestamp_ms, out); break;
-		case 'k': write_bytes(f, part->encoding, r->key, out); break;
+		case 'k': write_field(f, part->encoding, r, RECORD_KEY, out); break;
 		case 'K': write_size(r->key, out); break;
 		case 's':
-		case 'v': write_bytes(f, part->encoding, r->value, out); break;
+		case 'v': write_field(f, part->encoding, r, RECORD_VALUE, out); break;
 		case 'S':
 		case 'V': write_size(r->value, out); break;
 		case 'h': write_headers(f, part->encoding, r, out); break;

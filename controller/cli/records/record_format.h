@@ -18,5 +18,7 @@ struct record_format {
 must_check const char *record_format_unescape(struct arena *, struct str text, struct str *out);
 must_check const char *record_format_parse(struct arena *, struct str text, struct record_format *);
 
+/* Whether it has one of these fields without {hex} or {base64}, which print the stored bytes. */
+bool record_format_has_text(const struct record_format *, const char *letters);
 void record_format_write(const struct record_format *, const struct topic_record *,
 			 struct byte_buffer *);

@@ -3,6 +3,7 @@
 
 #include "common/base/json_read.h"
 #include "common/crypto/crypto.h"
+#include "common/schema/codec.h"
 
 #define JSON_VALUES_MAX 100000 /* in one line; bounds the memory of its tree */
 #define NAME_SHOWN_MAX 40
@@ -45,6 +46,41 @@ static void write_key_and_value(struct str key, struct str value, struct byte_bu
 	write_bytes(value, out);
 }
 
+static void write_schema(const struct decoded_field *d, struct byte_buffer *out)
+{
+	if (!d) {
+		byte_buffer_add(out, STR("null"));
+		return;
+	}
+	byte_buffer_add(out, STR("{\"id\":"));
+	write_bytes(str_of(d->schema.id), out);
+	byte_buffer_add(out, STR(",\"type\":"));
+	write_bytes(str_of(d->schema.type), out);
+	if (!d->is_json) {
+		byte_buffer_add(out, STR(",\"error\":"));
+		byte_buffer_add_escaped(out, str_of(d->schema.note), text_json);
+		byte_buffer_add(out, STR(",\"text\":"));
+		byte_buffer_add_escaped(out, d->text, text_json);
+	}
+	byte_buffer_add(out, STR("}"));
+}
+
+static void write_decoded(const struct topic_record *r, struct byte_buffer *out)
+{
+	for (int i = 0; i < RECORD_FIELDS; i++) {
+		const struct decoded_field *d = record_get_decoded(r, i);
+		bool is_key = i == RECORD_KEY;
+
+		byte_buffer_add(out, is_key ? STR("\"key\":") : STR(",\"value\":"));
+		if (d && d->is_json)
+			byte_buffer_add(out, d->text);
+		else
+			write_bytes(is_key ? r->key : r->value, out);
+		byte_buffer_add(out, is_key ? STR(",\"key_schema\":") : STR(",\"value_schema\":"));
+		write_schema(d, out);
+	}
+}
+
 void record_json_write(const struct topic_record *r, struct byte_buffer *out)
 {
 	byte_buffer_add(out, STR("{\"topic\":"));
@@ -59,7 +95,10 @@ void record_json_write(const struct topic_record *r, struct byte_buffer *out)
 	else
 		byte_buffer_add_number(out, r->timestamp_ms);
 	byte_buffer_add(out, STR(","));
-	write_key_and_value(r->key, r->value, out);
+	if (r->decoded)
+		write_decoded(r, out);
+	else
+		write_key_and_value(r->key, r->value, out);
 	byte_buffer_add(out, STR(",\"headers\":["));
 	for (size_t i = 0; i < r->n_headers; i++) {
 		byte_buffer_add(out, i ? STR(",{") : STR("{"));
@@ -130,8 +169,9 @@ static bool read_headers(struct arena *mem, const struct json_value *v, struct t
 /* Strict, because a misspelled or missing "value" would otherwise write a tombstone. */
 static const char *check_members(struct arena *mem, const struct json_value *object)
 {
-	static const char *const names[] = { "key",       "value", "headers", "partition",
-					     "timestamp", "topic", "offset" };
+	static const char *const names[] = { "key",       "value",      "headers",
+					     "partition", "timestamp",  "topic",
+					     "offset",    "key_schema", "value_schema" };
 	bool is_seen[ARRAY_LEN(names)] = { false };
 
 	for (const struct json_value *m = object->first; m; m = m->next) {
@@ -156,15 +196,45 @@ static const char *check_members(struct arena *mem, const struct json_value *obj
 		       : "\"value\" is missing; a tombstone has \"value\":null";
 }
 
-static const char *read_members(struct arena *mem, const struct json_value *v,
+/* In a copy, decoded JSON must not be taken for bytes, nor bytes for JSON. */
+static const char *read_field(struct arena *mem, const struct json_value *object, int which,
+			      unsigned json_fields, struct str *out)
+{
+	const char *name = which == RECORD_KEY ? "key" : "value";
+	const struct json_value *v = json_member(object, name);
+	const struct json_value *schema =
+		json_member(object, which == RECORD_KEY ? "key_schema" : "value_schema");
+	bool was_decoded = schema && schema->kind != JSON_NULL && !json_member(schema, "error");
+	bool is_json = json_fields >> which & 1;
+
+	if (!v || (v->kind == JSON_NULL && !was_decoded))
+		return NULL;
+	if (was_decoded && !is_json)
+		return arena_printf(mem,
+				    "the %s was decoded; encode it with --%s-schema, or copy "
+				    "without --decode",
+				    name, name)
+			.at;
+	if (schema && !was_decoded && is_json)
+		return arena_printf(mem, "the %s was not decoded, so --%s-schema cannot encode it",
+				    name, name)
+			.at;
+	if (is_json)
+		*out = v->source;
+	else if (!read_bytes(mem, v, out))
+		return arena_printf(mem, "\"%s\" must be " BYTES_FORMS, name).at;
+	return NULL;
+}
+
+static const char *read_members(struct arena *mem, const struct json_value *v, unsigned json_fields,
 				struct topic_record *r)
 {
 	int64_t partition;
+	const char *problem;
 
-	if (!read_bytes(mem, json_member(v, "key"), &r->key))
-		return "\"key\" must be " BYTES_FORMS;
-	if (!read_bytes(mem, json_member(v, "value"), &r->value))
-		return "\"value\" must be " BYTES_FORMS;
+	if ((problem = read_field(mem, v, RECORD_KEY, json_fields, &r->key)) ||
+	    (problem = read_field(mem, v, RECORD_VALUE, json_fields, &r->value)))
+		return problem;
 	if (!read_headers(mem, json_member(v, "headers"), r))
 		return "\"headers\" must be like [{\"key\":\"name\",\"value\":\"text\"}] or "
 		       "{\"name\":\"text\"}";
@@ -176,7 +246,8 @@ static const char *read_members(struct arena *mem, const struct json_value *v,
 	return NULL;
 }
 
-const char *record_json_parse(struct arena *mem, struct str line, struct topic_record *r)
+const char *record_json_parse(struct arena *mem, struct str line, unsigned json_fields,
+			      struct topic_record *r)
 {
 	struct json_value *v;
 	const char *problem;
@@ -187,7 +258,8 @@ const char *record_json_parse(struct arena *mem, struct str line, struct topic_r
 	if (!str_is_utf8(line))
 		return "not UTF-8; convert the input with iconv, or write binary data as "
 		       "{\"base64\":\"...\"}";
-	e = json_read_data(mem, line, JSON_VALUES_MAX, &v, &at);
+	e = json_read_nested(mem, line, JSON_VALUES_MAX,
+			     json_fields ? SCHEMA_DEPTH_MAX + 2 : JSON_NEST_MAX, &v, &at);
 	if (e == ERR_LIMIT)
 		return arena_printf(mem, "more than %d JSON values", JSON_VALUES_MAX).at;
 	if (e)
@@ -197,5 +269,5 @@ const char *record_json_parse(struct arena *mem, struct str line, struct topic_r
 	if (v->kind != JSON_OBJECT)
 		return "not a JSON object; write one like {\"key\":\"k\",\"value\":\"v\"} per line";
 	problem = check_members(mem, v);
-	return problem ? problem : read_members(mem, v, r);
+	return problem ? problem : read_members(mem, v, json_fields, r);
 }

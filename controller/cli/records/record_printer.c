@@ -22,6 +22,8 @@ void record_printer_init(struct record_printer *p, struct cli *cli)
 void record_printer_fini(struct record_printer *p)
 {
 	record_output_fini(&p->output);
+	record_decoder_close(&p->decoder);
+	text_search_fini(&p->search);
 	mem_free(p->headers.v);
 }
 
@@ -37,6 +39,12 @@ int record_printer_read_flags(struct record_printer *p)
 
 	if (!cli_number(cli, "count", INT64_MAX, &p->count_max))
 		return CLI_USAGE;
+	p->decodes = cli_switch(cli, "decode") || cli_switch(cli, "schema-registry");
+	p->search.text = str_of(cli_flag(cli, "search"));
+	if (!str_null(p->search.text) && cli_switch(cli, "group"))
+		return cli_fail(cli, CLI_USAGE,
+				"give either --search or --group: the group would lose the records "
+				"that do not match");
 	if (cli->columns || cli->sort_by || (!is_json(cli) && !out_is_for_people(cli)))
 		return cli_fail(
 			cli, CLI_USAGE,
@@ -53,17 +61,50 @@ int record_printer_read_flags(struct record_printer *p)
 	return record_client_read_escaped(cli, "null", &p->format.null_text) ? CLI_OK : CLI_USAGE;
 }
 
-void record_printer_begin(struct record_printer *p)
+int record_printer_open_registry(struct record_printer *p)
 {
-	if (p->cli->format == FORMAT_JSON)
-		byte_buffer_add(&p->output.buffer,
-				STR("{\"kind\":\"RecordList\",\"version\":1,\"items\":["));
+	bool needs_both = is_json(p->cli) || p->search.text.n;
+
+	if (!p->decodes)
+		return CLI_OK;
+	p->decoder.is_wanted[RECORD_KEY] = needs_both || record_format_has_text(&p->format, "k");
+	p->decoder.is_wanted[RECORD_VALUE] = needs_both || record_format_has_text(&p->format, "sv");
+	return record_decoder_open(&p->decoder, p->cli);
 }
 
-void record_printer_add(struct record_printer *p, const struct topic_record *record)
+void record_printer_begin(struct record_printer *p)
+{
+	if (p->cli->format != FORMAT_JSON)
+		return;
+	byte_buffer_add(&p->output.buffer, STR("{\"kind\":\""));
+	byte_buffer_add(&p->output.buffer, str_of(p->decodes ? "DecodedRecordList" : "RecordList"));
+	byte_buffer_add(&p->output.buffer, STR("\",\"version\":1,\"items\":["));
+}
+
+static bool matches_search(struct text_search *search, const struct topic_record *r)
+{
+	for (int i = 0; i < RECORD_FIELDS; i++) {
+		const struct decoded_field *d = record_get_decoded(r, i);
+		struct str stored = i == RECORD_KEY ? r->key : r->value;
+
+		if (text_search_matches(search, d && d->is_json ? d->text : stored))
+			return true;
+	}
+	for (size_t i = 0; i < r->n_headers; i++)
+		if (text_search_matches(search, r->headers[i].key) ||
+		    text_search_matches(search, r->headers[i].value))
+			return true;
+	return false;
+}
+
+void record_printer_add(struct record_printer *p, struct topic_record *record)
 {
 	struct byte_buffer *out = &p->output.buffer;
 
+	if (p->decodes)
+		record_decoder_decode(&p->decoder, record);
+	if (p->search.text.n && !matches_search(&p->search, record))
+		return;
 	if (p->cli->format == FORMAT_JSON)
 		byte_buffer_add(out, p->count ? STR(",\n") : STR("\n"));
 	if (is_json(p->cli))

@@ -8,9 +8,9 @@
 
 static const struct topic_record_header headers[] = { { { "a", 1 }, { "1", 1 } },
 						      { { "b", 1 }, { NULL, 0 } } };
-static const struct topic_record sample = {
-	{ "orders", 6 }, 2, 41, 1577836800007, { NULL, 0 }, { "\x01\xff", 2 }, headers, 2
-};
+static const struct topic_record sample = { { "orders", 6 }, 2,           41,
+					    1577836800007,   { NULL, 0 }, { "\x01\xff", 2 },
+					    headers,         2,           NULL };
 
 static void expect_formatted(const char *text, const char *want)
 {
@@ -86,15 +86,15 @@ TEST(a_bad_json_line_is_explained)
 
 	arena_init(&mem, MEMORY_BYTES);
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		problem = record_json_parse(&mem, str_of(cases[i][0]), &r);
+		problem = record_json_parse(&mem, str_of(cases[i][0]), 0, &r);
 		if (!problem || !strstr(problem, cases[i][1]))
 			FAIL("%s: %s", cases[i][0], problem ? problem : "accepted");
 	}
 	for (int i = 0; i < 200000; i++)
 		byte_buffer_add(&many, i ? STR(",0") : STR("[0"));
-	EXPECT_Z(record_json_parse(&mem, (struct str){ many.at, many.n }, &r),
+	EXPECT_Z(record_json_parse(&mem, (struct str){ many.at, many.n }, 0, &r),
 		 "more than 100000 JSON values");
-	EXPECT(!record_json_parse(&mem, STR("{\"value\":\"\\ud83d\\ude00\\u0000\"}"), &r));
+	EXPECT(!record_json_parse(&mem, STR("{\"value\":\"\\ud83d\\ude00\\u0000\"}"), 0, &r));
 	EXPECT_STR_EQ(r.value, STR("\xf0\x9f\x98\x80\0"));
 	byte_buffer_fini(&many);
 	arena_fini(&mem);
@@ -110,7 +110,7 @@ TEST(repeated_header_names_and_loose_numbers_are_accepted)
 				  STR("{\"value\":\"\",\"partition\":07,"
 				      "\"offset\":18446744073709551615,"
 				      "\"headers\":{\"a\":\"1\",\"a\":\"2\",\"\\u0000\":null}}"),
-				  &r));
+				  0, &r));
 	EXPECT_EQ(r.partition, 7);
 	EXPECT_EQ(r.n_headers, 3);
 	arena_fini(&mem);
