@@ -130,14 +130,6 @@ static const struct protobuf_type *find_linked(struct protobuf_walk *w,
 	return t;
 }
 
-static enum err finish_walk(const struct protobuf_walk *w)
-{
-	if (w->err || !w->out->cut)
-		return w->err;
-	text_printf(w->why, "the result is larger than %zu bytes", w->out->cap - 1);
-	return ERR_LIMIT;
-}
-
 static enum err decode_record(const struct schema_call *call, struct str payload)
 {
 	struct protobuf_walk w = { call->schema, call->scratch, call->out, .why = call->why };
@@ -146,7 +138,7 @@ static enum err decode_record(const struct schema_call *call, struct str payload
 
 	if ((t = find_linked(&w, t)))
 		protobuf_decode_message(&w, t, payload);
-	return finish_walk(&w);
+	return w.err ? ERR_CORRUPT : walk_finish(call, ERR_OK);
 }
 
 static enum err encode_record(const struct schema_call *call, struct str json)
@@ -160,7 +152,7 @@ static enum err encode_record(const struct schema_call *call, struct str json)
 		write_indexes(w.out, declared, 0);
 		protobuf_encode_message(&w, t, value);
 	}
-	return finish_walk(&w);
+	return w.err ? w.err : walk_finish(call, ERR_OK);
 }
 
 const struct schema_codec protobuf_codec = { "PROTOBUF", compile_schema, decode_record,

@@ -4,26 +4,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* A longer path would leave no room for the cause. */
-#define STEPS_SHOWN_MAX 8
-#define STEP_BYTES_MAX 48
-
-static void write_path(const struct protobuf_walk *w)
+static const struct value_path *get_path(const struct protobuf_walk *w)
 {
-	int first = i32_max(w->depth - STEPS_SHOWN_MAX, 0);
-
-	text_str(w->why, first ? STR("...") : STR(""));
-	for (int i = first; i < w->depth; i++) {
-		struct str step = w->path[i];
-
-		if (str_null(step)) {
-			text_printf(w->why, "[%zu]", step.n);
-			continue;
-		}
-		text_str(w->why, i > first ? STR(".") : STR(""));
-		text_shown(w->why, (struct str){ step.at, size_min(step.n, STEP_BYTES_MAX) });
-	}
-	text_str(w->why, w->depth ? STR(": ") : STR(""));
+	return w->depth ? &w->path[w->depth - 1] : NULL;
 }
 
 void protobuf_fail(struct protobuf_walk *w, const char *fmt, ...)
@@ -37,8 +20,7 @@ void protobuf_fail(struct protobuf_walk *w, const char *fmt, ...)
 	va_start(args, fmt);
 	vsnprintf(phrase, sizeof(phrase), fmt, args);
 	va_end(args);
-	write_path(w);
-	text_shown(w->why, str_of(phrase));
+	walk_reject(&(struct value_walk){ .why = w->why }, get_path(w), "%s", phrase);
 }
 
 void *protobuf_alloc_scratch(struct protobuf_walk *w, size_t n)
@@ -57,7 +39,8 @@ bool protobuf_enter(struct protobuf_walk *w, struct str step)
 		protobuf_fail(w, "the record is nested deeper than %d levels", SCHEMA_DEPTH_MAX);
 	if (w->err || w->out->cut)
 		return false;
-	w->path[w->depth++] = step;
+	w->path[w->depth] = (struct value_path){ get_path(w), step, step.n };
+	w->depth++;
 	return true;
 }
 

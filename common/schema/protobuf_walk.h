@@ -4,6 +4,7 @@
 #pragma once
 #include "common/base/json_read.h"
 #include "common/schema/protobuf_model.h"
+#include "common/schema/value_walk.h"
 
 #define PROTOBUF_DURATION_SECONDS_MAX INT64_C(315576000000) /* 10,000 years */
 
@@ -13,15 +14,14 @@ struct protobuf_walk {
 	struct text *out, *why;
 	enum err err;
 	int depth;
-	/* A field or a map key; if `at` is NULL, then `n` is an array index. */
-	struct str path[SCHEMA_DEPTH_MAX - 1];
+	struct value_path path[SCHEMA_DEPTH_MAX - 1];
 };
 
 /* Only the first error is kept. */
 void protobuf_fail(struct protobuf_walk *, const char *fmt, ...) printf_like(2, 3);
 void *protobuf_alloc_scratch(struct protobuf_walk *, size_t); /* NULL: the walk has failed */
-/* Extends the path; the caller decrements `depth`.  False: the walk failed or the output is
- * full. */
+/* Extends the path by a key, or by index `n` if `at` is NULL; the caller then decrements `depth`.
+ * False: the walk has failed or the output is full. */
 bool protobuf_enter(struct protobuf_walk *, struct str step);
 /* For a field that is present.  False: the walk has failed. */
 bool protobuf_check_resolved(struct protobuf_walk *, const struct protobuf_field *);

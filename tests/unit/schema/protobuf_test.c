@@ -170,7 +170,7 @@ TEST(well_known_types_have_their_own_forms)
 	ENCODES("{'a':{'x':1}}", "a: an Any needs its type's URL in '@type'");
 }
 
-TEST(text_may_hold_anything_that_protoc_accepts)
+TEST(comments_options_and_services_are_skipped)
 {
 	COMPILE("\xef\xbb\xbf// {\r\nsyntax = \"proto2\"; /* ' */ import public 'x';\r\n"
 		"option (a.b).c = { d: '};\\'' e: [1, 2] }; service S { rpc F(M) returns (M) {} }"
@@ -227,7 +227,7 @@ TEST(depth_is_bounded)
 	call.message = STR("\0");
 	DECODES(repeat_text("0b", 300000), "the bytes of M are truncated or damaged");
 	DECODES(arena_printf(&memory, "%s%s", repeat_text("0b", 100), repeat_text("0c", 100)).at,
-		"...m.m.m.m.m.m.m.m: the record is nested deeper than 100 levels");
+		"...m.m.m.m.m.m: the record is nested deeper than 100 levels");
 }
 
 TEST(every_shortage_of_memory_or_output_is_an_error)
