@@ -24,6 +24,7 @@
 #include "broker/http/messages.h"
 #include "broker/http/offset_reset.h"
 #include "broker/http/offsets.h"
+#include "broker/http/produce.h"
 #include "broker/http/search.h"
 #include "broker/http/mirror_list.h"
 #include "broker/http/storage.h"
@@ -39,6 +40,7 @@ struct http_server {
 	struct broker *broker;
 	struct http *port;
 	struct groups *groups;
+	struct decoder *decoder;
 	int64_t started_ms;
 	_Atomic bool has_caught_up; /* since it was last seen out of service */
 	struct http_authn authn[BROKER_SHARDS_MAX];
@@ -47,13 +49,15 @@ struct http_server {
 
 static void asked(void *site, struct http_ask *);
 
-enum err http_server_start(struct broker *b, struct http_server **out, char *why, size_t cap)
+enum err http_server_start(struct broker *b, struct decoder *decoder, struct http_server **out,
+			   char *why, size_t cap)
 {
 	struct http_server *s = mem_alloc(sizeof(*s));
 	struct env *env = b->shards[0]->env;
 	enum err e;
 
 	s->broker = b;
+	s->decoder = decoder;
 	s->started_ms = env_wall_ms(env);
 	*out = NULL;
 	e = http_open(env, b->n_shards, &b->conf->http, "http.listener", asked, s, &s->port, why,
@@ -289,6 +293,8 @@ static const struct route {
 	{ "/v1/actions/balance", ACTION, action_balance },
 	{ "/v1/actions/unfence", ACTION, action_unfence },
 	{ "/v1/actions/configure", ACTION, action_configure },
+	{ "/v1/actions/create-topic", ACTION, action_create_topic },
+	{ "/v1/actions/produce", ACTION, action_produce },
 	{ "/v1/actions/reset-offsets", ACTION, offset_reset_commit },
 };
 
@@ -315,6 +321,7 @@ static void entered(void *site, struct web_request *v)
 	const struct route *r = route_of(v->ask);
 	struct http_ask *a = v->ask;
 
+	v->decoder = ((struct http_server *)site)->decoder;
 	if (v->shard->clients->is_stopping)
 		http_say(a, 503, "this broker is shutting down");
 	else if (r->kind >= SENSITIVE && !v->is_known && !is_our_name(c, a->request.host))
