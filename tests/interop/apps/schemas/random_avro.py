@@ -173,7 +173,7 @@ def generate_case(rng, client, conf):
         record = generator.make_record("", 0)
         references.append(register_reference(rng, client, record.name, Schema(json.dumps(record.schema), "AVRO", [*references])))
     root = generator.make_primitive() if rng.random() < 0.15 else generator.make_record("", 3)
-    schema = Schema(json.dumps(root.schema), "AVRO", references)
+    schema = Schema(json.dumps({"type": root.name} if root.schema == root.name else root.schema), "AVRO", references)
     serializer, deserializer = AvroSerializer(client, schema, conf=conf), AvroDeserializer(client)
     with_prefix = AvroSerializer(client, schema, conf={"subject.name.strategy": conf["subject.name.strategy"]})
 
