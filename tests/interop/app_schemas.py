@@ -11,7 +11,7 @@ from apps.schemas.install import restart_with_serializers
 
 restart_with_serializers()
 
-from apps.schemas import random_avro, random_json
+from apps.schemas import random_avro, random_json, random_protobuf
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.schema_registry import SchemaRegistryClient, header_schema_id_serializer
 from confluent_kafka.serialization import MessageField, SerializationContext
@@ -71,6 +71,11 @@ def avro_agrees_with_confluent_kafka():
 @test
 def json_schema_agrees_with_confluent_kafka():
     check_format(random_json.generate_case)
+
+
+@test
+def protobuf_agrees_with_confluent_kafka():
+    check_format(random_protobuf.generate_case)
 
 
 if __name__ == "__main__":
