@@ -160,7 +160,7 @@ static bool put_bytes(struct decoder *d, const struct avro_type *t, struct str b
 {
 	/* Some serializers exceed the schema's precision, and their records must be readable. */
 	if (t->logical == AVRO_DECIMAL)
-		return json_put_decimal(d->out, bytes, DECIMAL_DIGITS_MAX, t->scale) ||
+		return json_put_decimal(d->out, bytes, t->scale) ||
 		       walk_reject(&d->walk, at, "the decimal has over %d digits",
 				   DECIMAL_DIGITS_MAX);
 	if (t->logical == AVRO_DURATION) {

@@ -342,7 +342,7 @@ static bool encode_union(struct encoder *e, const struct avro_type *t, const str
 	if ((m = find_named_branch(t, v)))
 		return encode_branch(e, t, m, v->first, at);
 	m = t->plain_branch[json_is_numeric(v) ? JSON_INT : v->kind];
-	/* An optional value has one candidate, whose own error says more than a list of branches. */
+	/* An optional value has one candidate, whose error says more than a list of branches. */
 	if (!m && t->n_members == 2 && t->plain_branch[JSON_NULL])
 		m = &t->members[t->plain_branch[JSON_NULL] == t->members];
 	return m ? encode_branch(e, t, m, v, at) : encode_matching_branch(e, t, v, at);

@@ -25,7 +25,7 @@ static uint64_t divide_bytes(uint8_t *bytes, size_t n)
 	return rest;
 }
 
-bool json_put_decimal(struct text *t, struct str bytes, int precision, int scale)
+bool json_put_decimal(struct text *t, struct str bytes, int scale)
 {
 	uint8_t magnitude[DECIMAL_BYTES_MAX];
 	char digits[DECIMAL_BYTES_MAX * 3]; /* the lowest first */
@@ -47,7 +47,7 @@ bool json_put_decimal(struct text *t, struct str bytes, int precision, int scale
 		}
 	while (n && digits[n - 1] == '0')
 		n--;
-	if (n > precision)
+	if (n > DECIMAL_DIGITS_MAX)
 		return false;
 	text_str(t, is_negative ? STR("\"-") : STR("\""));
 	for (int i = i32_max(n - 1, scale); i >= 0; i--) {

@@ -55,13 +55,13 @@ void json_put_string(struct text *t, struct str s)
 
 void json_put_base64(struct text *t, struct str bytes)
 {
-	const size_t piece = 1500; /* a multiple of 3, so only the last one is padded */
+	const size_t chunk = 1500; /* a multiple of 3, so only the last one is padded */
 	struct arena mem;
 
-	arena_init(&mem, 2 * piece);
+	arena_init(&mem, 2 * chunk);
 	json_put_char(t, '"');
-	for (size_t i = 0; i < bytes.n && !t->cut; i += piece) {
-		struct str part = { bytes.at + i, size_min(piece, bytes.n - i) };
+	for (size_t i = 0; i < bytes.n && !t->cut; i += chunk) {
+		struct str part = { bytes.at + i, size_min(chunk, bytes.n - i) };
 
 		text_str(t, base64_of(&mem, part));
 		arena_reset(&mem);

@@ -53,8 +53,8 @@ struct json_decimal {
 	int precision;
 };
 /* Writes a string such as "-12.50", because most JSON readers round numbers.  The scale is from
- * 0 to DECIMAL_DIGITS_MAX.  False, and no output: it has more digits than `precision`. */
-bool json_put_decimal(struct text *, struct str bytes, int precision, int scale);
+ * 0 to DECIMAL_DIGITS_MAX.  False, and no output: it has more digits than that. */
+bool json_put_decimal(struct text *, struct str bytes, int scale);
 /* From a string or a number.  It never rounds. */
 bool json_get_decimal(const struct json_value *, int scale, struct json_decimal *);
 

@@ -59,8 +59,7 @@ TEST(the_longest_decimal_reads_back)
 	text_init(&t, memory, sizeof(memory));
 	EXPECT(!json_get_decimal(STRING(nines), 1, &d));
 	EXPECT(json_get_decimal(STRING(nines), 0, &d));
-	EXPECT(json_put_decimal(&t, (struct str){ (char *)d.bytes, sizeof(d.bytes) },
-				DECIMAL_DIGITS_MAX, 0));
+	EXPECT(json_put_decimal(&t, (struct str){ (char *)d.bytes, sizeof(d.bytes) }, 0));
 	EXPECT_STR(((struct str){ memory + 1, t.n - 2 }), nines);
 }
 

@@ -120,8 +120,7 @@ class Generator:
                     lambda: draw_object(dict.fromkeys(self.rng.sample(keys, self.rng.randrange(3)), item)))
 
     def make_union(self, branches):
-        branches = [make_scalar("null", lambda: None), *branches]
-        self.rng.shuffle(branches)
+        branches.insert(self.rng.randint(0, len(branches)), make_scalar("null", lambda: None))
 
         def draw():
             branch = self.rng.choice(branches)
@@ -137,7 +136,7 @@ class Generator:
                 del self.defined[n_defined:]
             else:
                 branches[branch.name] = branch
-        return branches.values()
+        return list(branches.values())
 
     def make_record(self, outer_space, depth):
         name, schema = self.make_name("record", outer_space)
