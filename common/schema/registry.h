@@ -44,7 +44,7 @@ struct schema_encoder;
 struct schema_choice {
 	struct str topic;
 	bool is_key;
-	struct str name;    /* an id, SUBJECT, SUBJECT:VERSION, or "latest" of the topic's subject */
+	struct str name;    /* an id, SUBJECT, SUBJECT:VERSION, or "latest" for the topic */
 	struct str message; /* Protobuf: the message's name, or null for the first one */
 };
 /* ERR_NOT_FOUND, ERR_DENIED and ERR_UNREACHABLE are about the registry. */

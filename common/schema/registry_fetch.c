@@ -196,46 +196,57 @@ static enum err choose_codec(struct schema_fetch *f, struct str type)
 	return ERR_UNSUPPORTED;
 }
 
-static enum err fetch_root(struct schema_fetch *f, struct schema_address a, struct json_value **out)
+static enum err fetch_sources(struct schema_fetch *f, struct schema_address a)
 {
-	enum err e = send_request(f, &a);
+	struct json_value *root = NULL;
+	enum err e;
 
+	f->n_begun = f->n_sources = 0;
+	e = send_request(f, &a);
 	if (!e && a.id && (f->status == 403 || f->status == 404)) {
 		a.subject.n = 0; /* the subject need not be named after the topic */
 		e = send_request(f, &a);
 	}
-	if (e || (e = parse_response(f, out)) ||
-	    (e = choose_codec(f, get_text(*out, "schemaType"))))
+	if (e || (e = parse_response(f, &root)) ||
+	    (e = choose_codec(f, get_text(root, "schemaType"))))
 		return e;
-	if (f->out->codec != &protobuf_codec)
-		return ERR_OK;
-	/* A registry may refuse this format for other types, or for all; then the text is used. */
+	f->out->id = a.id ? a.id : get_number(root, "id");
+	return a.guid || f->out->id > 0 ? add_source(f, STR(""), root) : fail_malformed(f);
+}
+
+static bool compile_sources(struct schema_fetch *f)
+{
+	struct fetched_schema *out = f->out;
+
+	arena_reset(&out->mem);
+	return !out->codec->compile(&out->mem, f->sources, f->n_sources, &out->compiled, f->why);
+}
+
+/* Lets the registry parse a .proto text that we cannot.  The text comes first because Karapace's
+ * descriptors lack maps and field options.  After a failure, `why` keeps the text's error. */
+static bool retry_serialized(struct schema_fetch *f, const struct schema_address *a)
+{
+	struct text *ignored = arena_must(&f->mem, sizeof(*ignored));
+
+	text_init(ignored, arena_must(&f->mem, 1), 1);
+	f->why = ignored;
 	f->wants_serialized = true;
-	if ((e = send_request(f, &a)))
-		return e;
-	f->wants_serialized = f->status == 200;
-	return f->wants_serialized ? parse_response(f, out) : ERR_OK;
+	return f->out->codec == &protobuf_codec && !fetch_sources(f, *a) && compile_sources(f);
 }
 
 enum err schema_fetch(struct http_client *http, const struct schema_address *a,
 		      struct fetched_schema *out, struct text *why)
 {
 	struct schema_fetch f = { .http = http, .out = out, .why = why };
-	struct json_value *root = NULL;
 	enum err e;
 
 	*out = (struct fetched_schema){ 0 };
 	arena_init(&out->mem, COMPILED_BYTES_MAX);
 	arena_init(&f.mem, SIZE_MAX / 2); /* parse_response bounds it */
 	f.deadline_ms = http->read_clock_ms(http) + FETCH_MS_MAX;
-	if (!(e = fetch_root(&f, *a, &root)) && !(e = add_source(&f, STR(""), root))) {
-		out->id = a->id ? a->id : get_number(root, "id");
-		if (!a->guid && out->id <= 0)
-			e = fail_malformed(&f);
-		else if (out->codec->compile(&out->mem, f.sources, f.n_sources, &out->compiled,
-					     why))
-			e = ERR_INVALID;
-	}
+	e = fetch_sources(&f, *a);
+	if (!e && !compile_sources(&f) && !retry_serialized(&f, a))
+		e = ERR_INVALID;
 	arena_fini(&f.mem);
 	return e;
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #define INT_SCHEMA "{\"schema\":\"\\\"int\\\"\"}"
+#define PROTO(text) "{\"schemaType\":\"PROTOBUF\",\"schema\":\"" text "\"}"
 #define REFERENCE(name) "{\"name\":\"" name "\",\"subject\":\"" name "\",\"version\":1}"
 #define REFERRING(list) "{\"schemaType\":\"JSON\",\"schema\":\"{}\",\"references\":[" list "]}"
 
@@ -185,21 +186,24 @@ TEST(references_are_fetched_once_and_bounded)
 	EXPECT(str_contains(decode_id(2, false), STR("more than 15 s")));
 }
 
-TEST(protobuf_is_read_serialized_or_else_as_text)
+TEST(protobuf_is_read_as_text_or_else_serialized)
 {
 	struct schema_field field = { .topic = STR("t"), .bytes = STR("\0\0\0\0\1\0\x08\x07") };
 	struct route routes[] = {
 		/* message M { optional int32 s = 1; } */
 		{ "/schemas/ids/1?subject=t-value&format=serialized",
-		  "{\"schema\":\"CgFmIg4KAU0SCQoBcxgBIAEoBQ==\"}" },
-		{ "/", "{\"schemaType\":\"PROTOBUF\",\"schema\":\"message M { optional int32 t = "
-		       "1; }\"}" },
+		  PROTO("CgFmIg4KAU0SCQoBcxgBIAEoBQ==") },
+		{ "/", PROTO("message M { optional int32 t = 1; }") },
 		{ 0 },
 	};
 
-	for (int i = 0; i < 2; i++, routes[0].body = NULL) {
+	for (int i = 0; i < 2; i++) {
 		start_registry(routes);
 		schema_registry_decode(fake.registry, &field, &fake.last);
-		EXPECT_STR(fake.last.json, i ? "{\"t\":7}" : "{\"s\":7}");
+		EXPECT_STR(fake.last.json, i ? "{\"s\":7}" : "{\"t\":7}");
+		routes[1].body = PROTO("message M { new syntax }");
 	}
+	routes[0].body = PROTO("CgFmIg4K");
+	start_registry(routes);
+	EXPECT(str_contains(decode_id(1, false), STR("line 1")));
 }
