@@ -131,6 +131,8 @@ const char *flag_example(const struct flag *f)
 		{ "REGEX", "orders|payments" },
 		{ "ROLE,...", "broker" },
 		{ "SECONDS", "30" },
+		{ "SCHEMA", "latest" },
+		{ "URL", "http://localhost:8081" },
 		{ "SEPARATOR", ":" },
 		{ "SIDE", "leader" },
 		{ "SIZE", "64KiB" },
