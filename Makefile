@@ -70,7 +70,7 @@ endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
 LACKS := $(strip $(shell for t in $(firstword $(CC)) pkg-config protoc protoc-c; do \
 		command -v $$t >/dev/null || echo $$t; done; \
-	for p in $(PKGS) re2; do pkg-config --exists $$p 2>/dev/null || echo $$p; done; \
+	for p in $(PKGS) re2 krb5-gssapi; do pkg-config --exists $$p 2>/dev/null || echo $$p; done; \
 	echo '\#include <cstddef>' | $(CC) -x c++ -E - >/dev/null 2>&1 || echo g++; \
 	echo '\#include <snappy-c.h>' | $(CC) -E - >/dev/null 2>&1 || echo snappy))
 ifneq ($(LACKS),)
@@ -79,7 +79,7 @@ endif
 endif
 endif
 PKG_CFLAGS := $(shell pkg-config --cflags $(PKGS) 2>/dev/null)
-PKG_LIBS   := $(shell pkg-config --libs $(PKGS) 2>/dev/null) -lsnappy -lpthread -lm
+PKG_LIBS   := $(shell pkg-config --libs $(PKGS) 2>/dev/null) -lgssapi_krb5 -lkrb5 -lsnappy -lpthread -lm
 # RE2 is linked statically, and with it Abseil where it needs that: their shared libraries have other
 # names in each Debian release, and one package serves them all.  Only programs that call it get it.
 RE2_CFLAGS := $(shell pkg-config --cflags re2 2>/dev/null)

@@ -2,24 +2,37 @@
 
 #include <stdio.h>
 
+#include "broker/authn/kerberos_listener.h"
 #include "broker/authn/oauth_keys.h"
 #include "common/base/log.h"
 #include "common/crypto/jaas.h"
 #include "common/env/address.h"
 #include "common/rpc/node_authn.h"
 
+/* Kafka's default is GSSAPI.  It applies where the listener lacks Weir's default. */
+static void choose_peer_mechanism(const struct boot *p, struct sasl_conf *c)
+{
+	const struct conf_row *row =
+		conf_find(p->rows, p->n_rows, STR("sasl.mechanism.inter.broker.protocol"));
+
+	if (c->has[SASL_GSSAPI] && !c->has[SASL_SCRAM_256] && !conf_is_set(p->store, row) &&
+	    str_eq(c->by[0].to_brokers, str_of(row->def)))
+		c->by[0].to_brokers = sasl_name(SASL_GSSAPI);
+}
+
 static enum err open_peer(struct boot *p, char *why, size_t cap)
 {
-	const struct broker_listener *l = &p->conf.listener[p->conf.inter_broker];
+	struct broker_listener *l = &p->conf.listener[p->conf.inter_broker];
 	struct uuid salt = p->broker.incarnation;
 	enum err e;
 
 	if (!l->sasl.is_on)
 		return ERR_OK;
+	choose_peer_mechanism(p, &l->sasl);
 	arena_init(&p->peer_mem, JAAS_ARENA_BYTES);
 	if ((e = sasl_conf_peer(&p->peer_mem, &l->sasl, l->name, &p->peer, why, cap)))
 		return e;
-	for (size_t i = 0; i < ARRAY_LEN(p->peer.keys); i++) {
+	for (size_t i = 0; p->peer.password.n > 0 && i < ARRAY_LEN(p->peer.keys); i++) {
 		struct scram_keys *k = &p->peer.keys[i];
 
 		k->hash = i == 0 ? HASH_SHA256 : HASH_SHA512;
@@ -30,6 +43,56 @@ static enum err open_peer(struct boot *p, char *why, size_t cap)
 	for (int i = 0; i < p->broker.n_shards; i++)
 		p->env[i]->as_peer = &p->peer;
 	return ERR_OK;
+}
+
+static bool has_only_kerberos(const struct sasl_conf *c)
+{
+	for (int m = 0; m < SASL_MECHANISMS; m++)
+		if (c->has[m] && m != SASL_GSSAPI)
+			return false;
+	return true;
+}
+
+/* Earlier releases ignored GSSAPI beside another mechanism, so a mistake there is only a warning. */
+static enum err open_kerberos(struct boot *p, int listener, char *why, size_t cap)
+{
+	bool is_for_peers = listener == p->conf.inter_broker && p->peer.mechanism == SASL_GSSAPI;
+	struct str name = p->conf.listener[listener].name;
+	struct sasl_conf *c = &p->conf.listener[listener].sasl;
+	char cause[SASL_WHY_BYTES];
+	struct text t;
+
+	text_init(&t, cause, sizeof(cause));
+	c->kerberos = kerberos_listener_open(p->broker.sasl_providers, &c->by[SASL_GSSAPI], name,
+					     is_for_peers, &t);
+	if (!c->kerberos && (is_for_peers || has_only_kerberos(c))) {
+		snprintf(why, cap, "GSSAPI on listener %.*s: %s", (int)name.n, name.at, cause);
+		return ERR_INVALID;
+	}
+	if (!c->kerberos) {
+		c->has[SASL_GSSAPI] = false;
+		log_warn("conf",
+			 "GSSAPI in sasl.enabled.mechanisms is ignored: Kerberos clients cannot "
+			 "authenticate",
+			 F_STR("listener", name), F_Z("why", cause));
+	} else if (is_for_peers) {
+		p->peer.provider = c->kerberos->initiator;
+		p->peer.user = c->kerberos->login.principal;
+	}
+	return ERR_OK;
+}
+
+/* A file from Kafka may rely on its default mechanism. */
+static void warn_of_unused_kerberos(const struct broker_conf *c)
+{
+	for (int i = 0; i < c->n_listeners; i++)
+		if (c->listener[i].sasl.has[SASL_GSSAPI])
+			return;
+	if (c->sasl.kerberos_service.n > 0)
+		log_warn("conf",
+			 "sasl.kerberos.service.name has no effect: add GSSAPI to "
+			 "sasl.enabled.mechanisms of a SASL listener",
+			 F_STR("sasl.enabled.mechanisms", c->sasl.mechanisms));
 }
 
 /* Without credentials the broker still starts: its controller may have no SASL, and one that has
@@ -67,12 +130,15 @@ enum err boot_authn_open(struct boot *p, char *why, size_t cap)
 	enum err e = open_peer(p, why, cap);
 
 	derive_secret(p);
+	warn_of_unused_kerberos(&p->conf);
 	for (int i = 0; i < p->conf.n_listeners && !e; i++) {
 		const struct sasl_conf *c = &p->conf.listener[i].sasl;
 
 		if (c->is_on && c->has[SASL_BEARER])
 			e = oauth_keys_open(p->env[0], p->download, &c->by[SASL_BEARER],
 					    &p->broker.oauth_keys[i], why, cap);
+		if (!e && c->is_on && c->has[SASL_GSSAPI])
+			e = open_kerberos(p, i, why, cap);
 		p->broker.token_trust[i] = oauth_keys_get_trust(p->broker.oauth_keys[i]);
 		p->broker.token_status[i] = oauth_keys_get_status(p->broker.oauth_keys[i]);
 	}
@@ -95,6 +161,8 @@ void boot_authn_close(struct boot *p)
 {
 	for (size_t i = 0; i < ARRAY_LEN(p->broker.oauth_keys); i++)
 		oauth_keys_free(p->broker.oauth_keys[i]);
+	for (int i = 0; i < p->conf.n_listeners; i++)
+		kerberos_listener_free(p->conf.listener[i].sasl.kerberos);
 	arena_fini(&p->peer_mem);
 	jaas_file_free(&p->conf.sasl.jaas_file);
 }

@@ -1,5 +1,5 @@
 /* boot_authn.h - sets up the broker's own credentials and the keys that verify OAUTHBEARER
- * tokens. */
+ * tokens and Kerberos tickets. */
 #pragma once
 #include "broker/boot.h"
 

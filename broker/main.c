@@ -24,6 +24,7 @@
 #include "common/net/download.h"
 #include "common/net/log_writer.h"
 #include "common/net/loop.h"
+#include "common/net/sasl_provider.h"
 #include "common/net/service.h"
 
 /* A broker that waits for its controllers, or catches up, may do so for hours. */
@@ -123,6 +124,8 @@ static int load_config(struct process *p, const struct server_arguments *a)
 	char why[1024] = "";
 	enum err e = options_file_load(p->boot.store, a, why, sizeof(why));
 
+	p->boot.broker.sasl_providers = &net_sasl_providers;
+	jaas_file_export_krb5_conf();
 	if (!e)
 		boot_choose_sizes(&p->boot, resources_get(), &p->loops_options);
 	if (gethostname(p->boot.conf.host_name, sizeof(p->boot.conf.host_name) - 1))

@@ -1,6 +1,7 @@
-/* authn.c - see authn.h.  sasl_server.h and oauth_check.h verify the credentials. */
+/* authn.c - see authn.h.  sasl_server.h, oauth_check.h and sasl_provider.h verify credentials. */
 #include "broker/authn/authn.h"
 
+#include "broker/authn/kerberos_listener.h"
 #include "broker/authn/oauth_check.h"
 #include "broker/authn/core/sasl_server.h"
 #include "common/base/log.h"
@@ -21,7 +22,8 @@ struct authn {
 	bool has_failed; /* the reason is in the log; a rejected token's final message may be due */
 	struct arena arena; /* of the tokens; empty when it is done */
 	struct sasl_server in;
-	struct list node; /* clients->logins, while it is not done */
+	struct sasl_exchange *kerberos; /* during GSSAPI */
+	struct list node;               /* clients->logins, while it is not done */
 	struct timer deadline;
 	int64_t begun_ms, ends_ms;  /* of the session; 0: it has no end */
 	int64_t token_ms;           /* that a token has left; 0: there is none */
@@ -75,11 +77,19 @@ static void settle(struct authn *l)
 	timer_clear(l->client->home->shard->env, &l->deadline);
 }
 
+static void end_kerberos(struct authn *l)
+{
+	if (l->kerberos)
+		l->kerberos->ops->end(l->kerberos);
+	l->kerberos = NULL;
+}
+
 void authn_free(struct authn *l)
 {
 	if (!l)
 		return;
 	settle(l);
+	end_kerberos(l);
 	arena_fini(&l->arena);
 	mem_free(l);
 }
@@ -296,12 +306,15 @@ static void list_mechanisms(struct req *q, const struct authn *l,
 			out->mechanisms[out->n_mechanisms++] = sasl_name((enum sasl_mechanism)m);
 }
 
-/* Only where brokers come does their user count. */
+/* Only where brokers come does their user count, and only if it has a password. */
 static const struct sasl_peer *peer_of(const struct client *c)
 {
 	const struct shard *s = c->home->shard;
+	const struct sasl_peer *peer = s->env->as_peer;
 
-	return c->listener == s->broker->conf->inter_broker ? s->env->as_peer : NULL;
+	if (c->listener != s->broker->conf->inter_broker || !peer)
+		return NULL;
+	return sasl_uses_password(peer->mechanism) ? peer : NULL;
 }
 
 static bool may_begin(const struct authn *l, int64_t now_ms)
@@ -358,13 +371,21 @@ static int64_t session_of(const struct authn *l)
 	return l->token_ms;
 }
 
+static bool is_other_broker(const struct authn *l, const struct broker_conf *conf)
+{
+	if (l->kerberos)
+		return kerberos_listener_is_peer(l->conf->kerberos, l->kerberos->principal,
+						 l->in.user, conf->super_users);
+	return l->in.peer && str_eq(l->in.user, l->in.peer->user);
+}
+
 static enum api_ret accept_user(struct req *q)
 {
 	struct sasl_authenticate_response *out = q->out;
 	struct client *c = q->client;
 	struct authn *l = c->authn;
 	/* Another broker would only say the same again. */
-	bool is_peer = l->in.peer && str_eq(l->in.user, l->in.peer->user);
+	bool is_peer = is_other_broker(l, q->shard->broker->conf);
 	int64_t session_ms = is_peer ? 0 : session_of(l);
 	struct who who = { arena_printf(&q->arena, USER_TYPE "%.*s", (int)l->in.user.n,
 					l->in.user.at),
@@ -385,6 +406,7 @@ static enum api_ret accept_user(struct req *q)
 	l->is_peer = is_peer;
 	l->is_stored = l->in.is_stored && !is_peer;
 	l->in = (struct sasl_server){ .mechanism = l->in.mechanism };
+	end_kerberos(l);
 	arena_reset(&l->arena);
 	settle(l);
 	client_bind(c);
@@ -537,6 +559,61 @@ static enum api_ret take_token(struct req *q, struct str message)
 	return API_WAIT;
 }
 
+/* ---- Kerberos -------------------------------------------------------------------------------- */
+
+static enum api_ret answer_kerberos(struct req *q)
+{
+	struct sasl_authenticate_response *out = q->out;
+	struct authn *l = q->client->authn;
+	const struct kerberos_listener *k = l->conf->kerberos;
+	const struct sasl_exchange *x = l->kerberos;
+	char user[KERBEROS_NAME_BYTES];
+	const char *why;
+
+	l->in.user = x->principal;
+	if (x->why.n > 0)
+		return refuse(q, x->why.at);
+	out->auth_bytes = arena_str(&q->arena, x->out);
+	if (!x->is_done)
+		return API_DONE;
+	if ((why = kerberos_rules_map(k->rules, k->acceptor->realm, x->principal, user)))
+		return refuse(q, why);
+	l->in.user = arena_str(&l->arena, str_of(user));
+	return accept_user(q);
+}
+
+static void on_kerberos_step(void *arg)
+{
+	struct req *q = arg;
+
+	q->hurry = NULL;
+	if (answer_kerberos(q) == API_DONE)
+		req_done(q);
+}
+
+/* When the client is gone, authn_free cancels the step. */
+static void hurry_kerberos(struct req *q)
+{
+	if (q->client)
+		q->hurry = hurry_kerberos;
+	else
+		req_done(q);
+}
+
+static enum api_ret take_kerberos_token(struct req *q, struct str token)
+{
+	struct authn *l = q->client->authn;
+	struct sasl_provider *acceptor = l->conf->kerberos->acceptor;
+
+	if (!l->kerberos)
+		l->kerberos = acceptor->ops->begin(acceptor, NULL);
+	acceptor->ops->submit(l->kerberos, token, q->shard->env, on_kerberos_step, q);
+	q->hurry = hurry_kerberos;
+	return API_WAIT;
+}
+
+/* ---- all mechanisms -------------------------------------------------------------------------- */
+
 enum api_ret handle_sasl_authenticate(struct req *q)
 {
 	const struct sasl_authenticate_request *in = q->in;
@@ -552,6 +629,8 @@ enum api_ret handle_sasl_authenticate(struct req *q)
 	}
 	if (l->in.mechanism == SASL_BEARER)
 		return take_token(q, in->auth_bytes);
+	if (l->in.mechanism == SASL_GSSAPI)
+		return take_kerberos_token(q, in->auth_bytes);
 	next = sasl_server_step(&l->in, q->image->users, in->auth_bytes,
 				sasl_nonce(&q->arena, &q->shard->env->prng));
 	out->auth_bytes = arena_str(&q->arena, l->in.out);

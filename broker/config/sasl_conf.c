@@ -14,11 +14,11 @@ static const struct conf_row rows[] = {
 	{ .name = "sasl.enabled.mechanisms", .type = CONF_LIST, .at = AT(mechanisms),
 	  .def = "SCRAM-SHA-256,SCRAM-SHA-512", .is_scoped = true,
 	  .doc = "the SASL mechanisms that clients may authenticate with: SCRAM-SHA-256, "
-		 "SCRAM-SHA-512, PLAIN, OAUTHBEARER" },
+		 "SCRAM-SHA-512, PLAIN, OAUTHBEARER, GSSAPI" },
 	{ .name = "sasl.mechanism.inter.broker.protocol", .type = CONF_STR, .at = AT(to_brokers),
 	  .def = "SCRAM-SHA-256", .is_scoped = true,
-	  .doc = "the SASL mechanism between brokers; it uses the username and password of "
-		 "sasl.jaas.config" },
+	  .doc = "the SASL mechanism between brokers; it uses the username and password, or the "
+		 "keytab, of sasl.jaas.config" },
 	{ .name = "sasl.jaas.config", .type = CONF_STR, .at = AT(jaas), .def = "",
 	  .is_scoped = true, .is_secret = true,
 	  .doc = "MODULE required user_NAME=\"PASSWORD\"; defines PLAIN users in addition to "
@@ -38,6 +38,14 @@ static const struct conf_row rows[] = {
 	{ .name = "sasl.server.max.receive.size", .type = CONF_I32, .at = AT(frame_bytes),
 	  .min = 1024, .max = INT32_MAX, .def = "524288", .is_scoped = true,
 	  .doc = "largest request before authentication; a bigger one closes its connection" },
+	{ .name = "sasl.kerberos.service.name", .type = CONF_STR, .at = AT(kerberos_service),
+	  .def = "", .is_scoped = true,
+	  .doc = "the SERVICE in the other brokers' principals, SERVICE/HOST@REALM; empty takes "
+		 "this broker's" },
+	{ .name = "sasl.kerberos.principal.to.local.rules", .type = CONF_LIST,
+	  .at = AT(kerberos_rules), .def = "DEFAULT", .is_scoped = true,
+	  .doc = "how a Kerberos principal becomes a user: DEFAULT or "
+		 "RULE:[n:format](filter)s/from/to/g/L; the first that applies decides" },
 	{ .name = "sasl.oauthbearer.jwks.endpoint.url", .type = CONF_STR, .at = AT(bearer.keys),
 	  .def = "", .is_scoped = true,
 	  .doc = "the keys that sign OAUTHBEARER tokens (a JWKS): https://, http:// or file:///" },
@@ -77,7 +85,7 @@ int sasl_conf_rows(struct conf_row *out, size_t at)
 static enum err read_mechanisms(struct str list, struct str listener, struct sasl_conf *out,
 				char *why, size_t cap)
 {
-	bool has_kerberos = false, has_other = false;
+	bool has_any = false;
 	struct str one;
 
 	while (str_cut(&list, ',', &one)) {
@@ -86,32 +94,18 @@ static enum err read_mechanisms(struct str list, struct str listener, struct sas
 		one = str_trim(one);
 		if (one.n == 0)
 			continue;
-		if (str_same(one, STR("GSSAPI"))) {
-			has_kerberos = true;
-			continue;
-		}
-		if (!sasl_find(one, &m)) {
+		if (str_same(one, sasl_name(SASL_GSSAPI))) {
+			m = SASL_GSSAPI;
+		} else if (!sasl_find(one, &m)) {
 			snprintf(why, cap,
 				 "sasl.enabled.mechanisms of listener %.*s: %.*s is not supported; "
-				 "use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER",
+				 "use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI",
 				 (int)listener.n, listener.at, (int)one.n, one.at);
 			return ERR_UNSUPPORTED;
 		}
-		out->has[m] = has_other = true;
+		out->has[m] = has_any = true;
 	}
-	if (has_kerberos && !has_other) {
-		snprintf(why, cap,
-			 "sasl.enabled.mechanisms of listener %.*s: GSSAPI (Kerberos) is not "
-			 "supported: add PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER",
-			 (int)listener.n, listener.at);
-		return ERR_UNSUPPORTED;
-	}
-	if (has_kerberos)
-		log_warn("conf",
-			 "GSSAPI in sasl.enabled.mechanisms is ignored: Kerberos clients cannot "
-			 "authenticate",
-			 F_STR("listener", listener));
-	if (has_other)
+	if (has_any)
 		return ERR_OK;
 	snprintf(why, cap,
 		 "sasl.enabled.mechanisms is empty: no client could authenticate on listener %.*s",
@@ -204,9 +198,9 @@ enum err sasl_conf_peer(struct arena *a, const struct sasl_conf *c, struct str l
 	struct str name = c->by[0].to_brokers;
 	struct jaas j = { 0 };
 
-	if (str_eq(name, sasl_name(SASL_BEARER)) || str_same(name, STR("GSSAPI"))) {
+	if (str_eq(name, sasl_name(SASL_BEARER))) {
 		snprintf(why, cap,
-			 "brokers authenticate to each other with a password: set "
+			 "brokers authenticate to each other with a password or Kerberos: set "
 			 "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256");
 		return ERR_UNSUPPORTED;
 	}
@@ -219,6 +213,8 @@ enum err sasl_conf_peer(struct arena *a, const struct sasl_conf *c, struct str l
 			 (int)name.n, name.at, (int)listener.n, listener.at);
 		return ERR_INVALID;
 	}
+	if (out->mechanism == SASL_GSSAPI)
+		return ERR_OK;
 	name = c->by[out->mechanism].jaas;
 	if (name.n == 0 || jaas_read(a, name, &j) ||
 	    (out->user = jaas_get(&j, STR("username"))).n == 0 ||
@@ -255,6 +251,8 @@ enum err sasl_conf_of(const struct conf_store *store, const void *options, size_
 		memcpy(of_one, own, size);
 		read_scope(store, listener, sasl_name((enum sasl_mechanism)m), of_one);
 		memcpy(&out->by[m], of_one + at, sizeof(out->by[m]));
+		if (m == SASL_GSSAPI) /* boot_authn.c decides whether a mistake is fatal */
+			continue;
 		if (out->has[m] && out->by[m].jaas.n == 0)
 			e = take_jaas_file(&out->by[m], listener, (enum sasl_mechanism)m, why, cap);
 		else if (out->has[m])

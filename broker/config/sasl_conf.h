@@ -20,11 +20,13 @@ struct sasl_options {
 	struct str jaas_path;       /* the option that names the JAAS file */
 	struct jaas_file jaas_file; /* read by main; the broker's general options own it */
 	struct oauth_conf bearer;
+	struct str kerberos_service, kerberos_rules;
 };
 struct sasl_conf {
 	bool is_on; /* the listener's protocol is SASL_PLAINTEXT or SASL_SSL */
 	bool has[SASL_MECHANISMS];
 	struct sasl_options by[SASL_MECHANISMS];
+	struct kerberos_listener *kerberos; /* with GSSAPI; boot_authn.c opens it */
 };
 /* The state of a listener's OAUTHBEARER keys, for health; shard 0's. */
 struct oauth_keys_status {

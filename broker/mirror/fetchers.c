@@ -21,7 +21,8 @@ static const Weir__MirrorRecord *find_record(const struct fetcher *f)
 struct source *fetcher_get_source(struct fetcher *f)
 {
 	if (!f->source)
-		f->source = source_new(f->shard->env, find_record(f));
+		f->source =
+			source_new(f->shard->env, f->shard->broker->sasl_providers, find_record(f));
 	return f->source;
 }
 

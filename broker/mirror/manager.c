@@ -51,7 +51,7 @@ static void start_manager(struct shard *s, const Weir__MirrorRecord *mirror)
 	if (!m->pattern_problem[0])
 		m->topics = compile_pattern(m, "topics", mirror->topics, false);
 	m->groups = compile_pattern(m, "groups", mirror->groups, true);
-	m->source = source_new(s->env, mirror);
+	m->source = source_new(s->env, s->broker->sasl_providers, mirror);
 	map_init(&m->peers, m->seed);
 	map_init(&m->switches, m->seed);
 	strmap_init(&m->source_topics, m->seed);

@@ -2,6 +2,7 @@
 #include "broker/mirror/source_priv.h"
 
 #include "common/env/address.h"
+#include "common/env/sasl_provider.h"
 #include "common/env/tls.h"
 
 #define CLUSTER_ID_MAX 128
@@ -63,7 +64,32 @@ static const char *open_tls(struct source *s)
 	return NULL;
 }
 
-struct source *source_new(struct env *env, const Weir__MirrorRecord *record)
+static const char *open_provider(struct source *s, const struct sasl_provider_ops *providers)
+{
+	const struct source_options *o = &s->options;
+	struct sasl_provider_conf conf = {
+		.is_oauth = o->mechanism == SASL_BEARER,
+		.kerberos = { .principal = o->user,
+			      .service = o->service,
+			      .keytab_bytes = o->keytab },
+		.oauth = { .url = o->token_url,
+			   .client_id = o->user,
+			   .secret = o->password,
+			   .scope = o->scope,
+			   .extensions = o->extensions,
+			   .trusted = o->token_trusted },
+	};
+	struct text why;
+
+	if (!providers)
+		return "its SASL mechanism is not available";
+	text_init(&why, arena_must(&s->mem, SASL_WHY_BYTES), SASL_WHY_BYTES);
+	s->provider = providers->open(&conf, &why);
+	return s->provider ? NULL : why.at;
+}
+
+struct source *source_new(struct env *env, const struct sasl_provider_ops *providers,
+			  const Weir__MirrorRecord *record)
 {
 	struct source *s = mem_alloc(sizeof(*s));
 
@@ -80,6 +106,8 @@ struct source *source_new(struct env *env, const Weir__MirrorRecord *record)
 		s->flaw = source_options_parse(s->packed_options, &s->mem, &s->options);
 	if (!s->flaw && s->options.has_tls)
 		s->flaw = open_tls(s);
+	if (!s->flaw && s->options.has_sasl && !sasl_uses_password(s->options.mechanism))
+		s->flaw = open_provider(s, providers);
 	return s;
 }
 
@@ -89,6 +117,8 @@ void source_free(struct source *s)
 		return;
 	source_free_links(s);
 	map_fini(&s->links);
+	if (s->provider)
+		s->provider->ops->close(s->provider);
 	if (s->tls)
 		s->env->peers->tls->close(s->tls);
 	arena_fini(&s->mem);

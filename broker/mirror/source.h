@@ -15,6 +15,7 @@
 #define SOURCE_ANY_BROKER (-1)
 #define SOURCE_WHY_MAX 512
 
+struct sasl_provider_ops;
 struct source;
 
 /* One request.  The caller owns the memory, which must live until `done`. */
@@ -40,7 +41,8 @@ struct source_call {
 };
 
 /* Copies what it needs of the record.  Unusable options make every call fail. */
-struct source *source_new(struct env *, const Weir__MirrorRecord *);
+struct source *source_new(struct env *, const struct sasl_provider_ops *,
+			  const Weir__MirrorRecord *);
 void source_free(struct source *); /* calls under way are forgotten; NULL is fine */
 /* False: the addresses, credentials or cluster id differ, and a new source is needed. */
 bool source_matches(const struct source *, const Weir__MirrorRecord *);

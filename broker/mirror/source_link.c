@@ -186,6 +186,13 @@ static void explain_unreachable(const struct source_link *l, enum err e, struct 
 			    : e == ERR_TIMEOUT   ? "does not respond"
 						 : "cannot be reached";
 
+	if (setup_get_awaited(&l->setup)) {
+		text_printf(why,
+			    "needs a login, but %s does not respond: check that Weir's brokers can "
+			    "reach it",
+			    setup_get_awaited(&l->setup));
+		return;
+	}
 	text_printf(why, "%s: check that it is running, and that Weir's brokers can reach %s",
 		    cause,
 		    l->broker == SOURCE_ANY_BROKER ? "this address"
@@ -238,9 +245,10 @@ static void on_setup_deadline(void *arg)
 
 /* ---- connecting ------------------------------------------------------------------------------ */
 
-static void send_setup_request(struct source_link *l)
+static void send_setup_request(void *link)
 {
-	l->is_ready = false;
+	struct source_link *l = link;
+
 	timer_after_ms(l->source->env, &l->setup_deadline, SETUP_MS);
 	peer_send(l->peer, &l->setup_call, l->setup.key, l->setup.version, l->setup.request);
 }
@@ -277,6 +285,8 @@ static void begin_setup(struct source_link *l, unsigned steps)
 {
 	const struct source_options *o = &l->source->options;
 	struct setup_conf conf = { .software = "weir-mirror",
+				   .provider = l->source->provider,
+				   .host = l->address.host,
 				   .subject = "the mirror",
 				   .origin = "--source-config" };
 
@@ -284,7 +294,10 @@ static void begin_setup(struct source_link *l, unsigned steps)
 		conf.login =
 			(struct setup_login){ o->mechanism, o->user, o->password, o->is_delegated };
 	setup_begin(&l->setup, conf, &l->session, &l->source->env->prng, steps);
-	send_setup_request(l);
+	l->is_ready = false;
+	if (conf.provider)
+		timer_after_ms(l->source->env, &l->setup_deadline, SETUP_MS);
+	setup_fetch_credentials(&l->setup, l->source->env, send_setup_request, l);
 }
 
 static void on_up(void *link)

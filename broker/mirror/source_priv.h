@@ -17,6 +17,7 @@ struct source {
 	struct str client_id;
 	struct source_options options;
 	struct tls_context *tls;
+	struct sasl_provider *provider; /* with GSSAPI and OAUTHBEARER */
 	const char *flaw; /* why the record cannot be used; NULL: it can */
 	int32_t n_bootstrap;
 	struct routes routes; /* its cluster id is the expected one, else the first that was seen */

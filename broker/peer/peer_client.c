@@ -16,6 +16,7 @@
 #include "kafka/apis.h"
 
 #define ASLEEP_US 500000 /* a timer that is later than this: we stood still, not the other side */
+#define TICKET_MS 10000
 #define DOUBLINGS_MAX 3
 
 enum state { IDLE, DIALLING, UP, RESTING };
@@ -30,6 +31,7 @@ struct peer_client {
 	struct peer_conf conf;
 	void *arg;
 	enum state state;
+	struct peer_addr address;
 	struct conn *conn;
 	struct setup setup;
 	struct setup_session session; /* that of the brokers' own user does not expire */
@@ -275,15 +277,22 @@ static struct tls_context *get_tls(const struct peer_client *r)
 static bool dial(struct peer_client *r)
 {
 	struct tls_context *tls = get_tls(r);
-	struct peer_addr at;
 
-	if (!r->conf.find(r->arg, &at))
+	if (!r->conf.find(r->arg, &r->address))
 		return false;
 	r->state = DIALLING;
-	r->conn = r->env->peers->dial(r->env, &at, &events, r);
+	r->conn = r->env->peers->dial(r->env, &r->address, &events, r);
 	if (tls)
 		r->env->peers->tls->dial(r->conn, tls);
 	return true;
+}
+
+static void send_setup_request(void *arg)
+{
+	struct peer_client *r = arg;
+
+	send_frame(r, setup_encode_request(&r->setup, r->env->bufs));
+	timer_after_ms(r->env, &r->patience, get_timeout_ms(r));
 }
 
 static void on_up(void *arg, struct conn *conn)
@@ -301,9 +310,12 @@ static void on_up(void *arg, struct conn *conn)
 		return;
 	}
 	conf.login = (struct setup_login){ as->mechanism, as->user, as->password, false };
+	conf.provider = as->provider;
+	conf.host = r->address.host;
 	setup_begin(&r->setup, conf, &r->session, &r->env->prng, SETUP_SASL);
-	send_frame(r, setup_encode_request(&r->setup, r->env->bufs));
-	timer_after_ms(r->env, &r->patience, get_timeout_ms(r));
+	if (as->provider)
+		timer_after_ms(r->env, &r->patience, TICKET_MS);
+	setup_fetch_credentials(&r->setup, r->env, send_setup_request, r);
 }
 
 static void end_setup(struct peer_client *r)
@@ -330,8 +342,7 @@ static void continue_setup(struct peer_client *r, const struct buf *frame)
 		peer_restart(r, ERR_DENIED);
 		r->sasl_refusal = NULL;
 	} else if (r->setup.request) {
-		send_frame(r, setup_encode_request(&r->setup, r->env->bufs));
-		timer_after_ms(r->env, &r->patience, get_timeout_ms(r));
+		send_setup_request(r);
 	} else {
 		end_setup(r);
 		begin(r);
@@ -440,6 +451,9 @@ static void on_patience(void *arg)
 	int64_t now_us = env_mono_us(r->env), since_us = now_us;
 	int64_t patience_us = get_timeout_ms(r) * 1000;
 
+	if (setup_get_awaited(&r->setup) && !r->conf.is_quiet)
+		log_warn(r->conf.area, "no ticket for another broker: the KDC does not respond",
+			 F_I64("broker", r->conf.broker));
 	if (r->setup.request) {
 		time_out_connection(r);
 		return;

@@ -2,6 +2,7 @@
 #include "common/client/setup.h"
 
 #include "common/base/version.h"
+#include "common/env/sasl_provider.h"
 #include "common/wire/header.h"
 #include "common/wire/kerr.h"
 #include "kafka/api_versions.h"
@@ -85,6 +86,11 @@ static void request_metadata(struct setup *s)
 	in->allow_auto_topic_creation = false;
 }
 
+static bool has_login(const struct setup *s)
+{
+	return s->conf.provider || s->conf.login.user.n > 0;
+}
+
 static bool take_step(struct setup *s, unsigned step)
 {
 	bool is_wanted = s->steps & step;
@@ -97,7 +103,7 @@ static void begin_next_step(struct setup *s)
 {
 	if (take_step(s, SETUP_VERSIONS))
 		request_versions(s, API_VERSIONS_PREFERRED);
-	else if (take_step(s, SETUP_SASL) && s->conf.login.user.n > 0)
+	else if (take_step(s, SETUP_SASL) && has_login(s))
 		request_mechanism(s);
 	else if (take_step(s, SETUP_METADATA))
 		request_metadata(s);
@@ -110,11 +116,30 @@ void setup_begin(struct setup *s, struct setup_conf conf, struct setup_session *
 {
 	*s = (struct setup){ .conf = conf, .session = session, .prng = prng, .steps = steps };
 	arena_init(&s->mem, SIZE_MAX);
+	if (conf.provider && (steps & SETUP_SASL))
+		s->exchange = conf.provider->ops->begin(conf.provider, conf.host);
 	begin_next_step(s);
+}
+
+void setup_fetch_credentials(struct setup *s, struct env *env, void (*ready)(void *arg), void *arg)
+{
+	if (s->exchange)
+		s->exchange->ops->submit(s->exchange, (struct str){ 0 }, env, ready, arg);
+	else
+		ready(arg);
+}
+
+const char *setup_get_awaited(const struct setup *s)
+{
+	if (!s->exchange || !s->exchange->is_busy)
+		return NULL;
+	return s->conf.login.mechanism == SASL_GSSAPI ? "the KDC" : "the token endpoint";
 }
 
 void setup_fini(struct setup *s)
 {
+	if (s->exchange)
+		s->exchange->ops->end(s->exchange);
 	arena_fini(&s->mem);
 	*s = (struct setup){ 0 };
 }
@@ -165,7 +190,27 @@ static enum err refuse_login(const struct setup *s, struct str cause, struct tex
 	text_printf(why, "did not authenticate %s with %s (", s->conf.subject,
 		    sasl_name(s->conf.login.mechanism).at);
 	quote_broker(why, cause);
-	text_printf(why, "): check the username and password in %s", s->conf.origin);
+	if (s->exchange) {
+		s->exchange->is_refused = true;
+		text_printf(why, "): its log has the cause");
+	} else {
+		text_printf(why, "): check the username and password in %s", s->conf.origin);
+	}
+	return ERR_DENIED;
+}
+
+static enum err ask_provider(struct setup *s, struct str challenge, struct str *token,
+			     struct text *why)
+{
+	struct sasl_exchange *x = s->exchange;
+
+	if (s->sasl.step++ == x->n_steps) /* else setup_fetch_credentials has taken this step */
+		x->ops->step(x, challenge);
+	*token = x->out;
+	if (x->why.n == 0)
+		return ERR_OK;
+	text_printf(why, "did not authenticate %s with %s: %s", s->conf.subject,
+		    sasl_name(s->conf.login.mechanism).at, x->why.at);
 	return ERR_DENIED;
 }
 
@@ -174,9 +219,13 @@ static enum err answer_challenge(struct setup *s, struct str challenge, struct t
 	int16_t version = setup_choose_version(s->session, API_SASL_AUTHENTICATE,
 					       (struct version_range){ 0, 2 });
 	struct sasl_authenticate_request *in = prepare_request(s, API_SASL_AUTHENTICATE, version);
-	const char *wrong =
-		sasl_step(&s->sasl, sasl_nonce(&s->mem, s->prng), challenge, &in->auth_bytes);
+	const char *wrong = NULL;
 
+	if (!s->exchange)
+		wrong = sasl_step(&s->sasl, sasl_nonce(&s->mem, s->prng), challenge,
+				  &in->auth_bytes);
+	else if (ask_provider(s, challenge, &in->auth_bytes, why))
+		return ERR_DENIED;
 	if (wrong)
 		return refuse_login(s, str_of(wrong), why);
 	if (str_null(in->auth_bytes))
@@ -229,7 +278,7 @@ static enum err take_token(struct setup *s, const struct sasl_authenticate_respo
 		s->session->renewable_at_us = now_us + RENEWAL_MIN_US;
 		return answer_challenge(s, out->auth_bytes, why);
 	}
-	if (words.n == 0 || str_contains(words, s->conf.login.password))
+	if (words.n == 0 || (!s->exchange && str_contains(words, s->conf.login.password)))
 		words = str_of(kerr_name(out->error_code));
 	return refuse_login(s, words, why);
 }
@@ -247,6 +296,8 @@ enum err setup_take_response(struct setup *s, struct reader *r, int64_t now_us, 
 	struct reader ahead = *r;
 	enum err e;
 
+	if (setup_get_awaited(s)) /* no request was sent */
+		return reject_malformed(s, why);
 	/* A broker that lacks our version of ApiVersions says so in version 0. */
 	if (s->key == API_API_VERSIONS && s->version > 0 &&
 	    reader_i16(&ahead) == KERR_UNSUPPORTED_VERSION) {
@@ -287,14 +338,18 @@ void setup_explain_close(const struct setup *s, bool has_tls, struct text *why)
 {
 	const char *hint = NULL;
 
+	if (setup_get_awaited(s)) {
+		text_printf(why, "closed the connection before %s responded", setup_get_awaited(s));
+		return;
+	}
 	if (s->key == API_API_VERSIONS && !has_tls)
 		hint = "if this port uses TLS, set security.protocol to SSL or SASL_SSL";
 	else if (s->key == API_API_VERSIONS)
 		hint = "if it requires a client certificate, set ssl.keystore.location";
-	else if (s->key == API_METADATA && s->conf.login.user.n == 0)
+	else if (s->key == API_METADATA && !has_login(s))
 		hint = "if this port uses SASL, set security.protocol, sasl.mechanism and "
 		       "sasl.jaas.config";
-	else if (s->key == API_SASL_AUTHENTICATE)
+	else if (s->key == API_SASL_AUTHENTICATE && !s->exchange)
 		hint = "check the username and password";
 	text_printf(why, "closed the connection instead of answering %s: ", api_find(s->key)->name);
 	if (hint)

@@ -15,6 +15,8 @@
 #define SETUP_CORRELATION_ID INT32_MAX /* in the frames of setup_encode_request */
 #define SETUP_WHY_BYTES 1024
 
+struct env;
+
 enum setup_step { SETUP_VERSIONS = 1, SETUP_SASL = 2, SETUP_METADATA = 4 };
 
 struct version_range {
@@ -23,13 +25,15 @@ struct version_range {
 
 struct setup_login {
 	enum sasl_mechanism mechanism;
-	struct str user, password; /* without a user SETUP_SASL does nothing */
+	struct str user, password; /* without a user or a provider SETUP_SASL does nothing */
 	bool is_delegated;         /* they are the id and HMAC of a delegation token */
 };
 
 struct setup_conf {
 	const char *software; /* the name in ApiVersions, and the client id */
 	struct setup_login login;
+	struct sasl_provider *provider; /* makes the tokens of GSSAPI and OAUTHBEARER; else NULL */
+	const char *host;               /* that was dialled; only setup_begin reads it */
 	/* For error messages. */
 	const char *subject;          /* "user alice" */
 	const char *origin;           /* the file or flag that holds the login */
@@ -57,11 +61,18 @@ struct setup {
 	unsigned steps; /* that have not begun */
 	int64_t last_response_us;
 	struct sasl_client sasl;
+	struct sasl_exchange *exchange; /* with a provider, instead of `sasl` */
 };
 
 /* `steps` is a set of enum setup_step. */
 void setup_begin(struct setup *, struct setup_conf, struct setup_session *, struct prng *,
 		 unsigned steps);
+/* Calls `ready` when the first request may be sent: at once without a provider, else when one of
+ * its threads has the ticket or token.  setup_fini cancels that.  Callers that may block skip this,
+ * and setup_take_response then waits for the provider. */
+void setup_fetch_credentials(struct setup *, struct env *, void (*ready)(void *arg), void *arg);
+/* Until `ready`: "the KDC" or "the token endpoint"; else NULL. */
+const char *setup_get_awaited(const struct setup *);
 void setup_fini(struct setup *); /* a zeroed or finished one is fine */
 /* Takes the body of the response to `request`.  After an error, which is ERR_DENIED,
  * ERR_UNSUPPORTED or ERR_CORRUPT, `why` has the end of a sentence about the broker. */

@@ -315,6 +315,7 @@ bool jaas_find_module(const char *path, struct str text, struct str listener,
 	}
 	f.class_name = mechanism == SASL_PLAIN    ? STR("PlainLoginModule")
 		       : mechanism == SASL_BEARER ? STR("OAuthBearerLoginModule")
+		       : mechanism == SASL_GSSAPI ? STR("Krb5LoginModule")
 						  : STR("ScramLoginModule");
 	arena_init(&a, JAAS_ARENA_BYTES);
 	f.scan = scan_copy(&a, text);

@@ -9,6 +9,7 @@ static const struct str names[SASL_MECHANISMS] = {
 	[SASL_SCRAM_256] = { "SCRAM-SHA-256", 13 },
 	[SASL_SCRAM_512] = { "SCRAM-SHA-512", 13 },
 	[SASL_BEARER] = { "OAUTHBEARER", 11 },
+	[SASL_GSSAPI] = { "GSSAPI", 6 },
 };
 
 struct str sasl_name(enum sasl_mechanism m)
@@ -29,6 +30,11 @@ bool sasl_find(struct str name, enum sasl_mechanism *out)
 enum hash sasl_hash(enum sasl_mechanism m)
 {
 	return m == SASL_SCRAM_512 ? HASH_SHA512 : HASH_SHA256;
+}
+
+bool sasl_uses_password(enum sasl_mechanism m)
+{
+	return m != SASL_BEARER && m != SASL_GSSAPI;
 }
 
 struct str sasl_nonce(struct arena *a, struct prng *p)

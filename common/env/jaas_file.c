@@ -14,7 +14,7 @@
 #define BLANKS " \t\r\n"
 
 /* Kafka's scripts split the variable at blanks, and the last -D counts. */
-static struct str find_in_kafka_opts(void)
+static struct str find_in_kafka_opts(struct str prefix)
 {
 	const char *at = getenv("KAFKA_OPTS");
 	struct str path = { 0 };
@@ -23,7 +23,7 @@ static struct str find_in_kafka_opts(void)
 		struct str word = { at, strcspn(at, BLANKS) };
 
 		at += word.n + strspn(at + word.n, BLANKS);
-		if (str_skip_prefix(&word, STR("-D" JAAS_FILE_OPTION "=")))
+		if (str_skip_prefix(&word, prefix))
 			path = word;
 	}
 	return path;
@@ -55,7 +55,8 @@ static const char *read_text(struct jaas_file *file)
 
 enum err jaas_file_read(struct str option, struct jaas_file *out, char *why, size_t cap)
 {
-	struct str path = option.n > 0 ? option : find_in_kafka_opts();
+	struct str path =
+		option.n > 0 ? option : find_in_kafka_opts(STR("-D" JAAS_FILE_OPTION "="));
 	const char *cause;
 
 	*out = (struct jaas_file){ 0 };
@@ -79,4 +80,14 @@ void jaas_file_free(struct jaas_file *file)
 	mem_free(file->path);
 	mem_free(file->text);
 	*file = (struct jaas_file){ 0 };
+}
+
+void jaas_file_export_krb5_conf(void)
+{
+	struct str found = find_in_kafka_opts(STR("-Djava.security.krb5.conf="));
+	char *path = found.n > 0 ? copy_path(found) : NULL;
+
+	if (path)
+		(void)setenv("KRB5_CONFIG", path, 0);
+	mem_free(path);
 }

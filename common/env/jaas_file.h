@@ -16,3 +16,6 @@ struct jaas_file {
  * for other programs, so a file of it that cannot be read is only a warning. */
 must_check enum err jaas_file_read(struct str option, struct jaas_file *out, char *why, size_t cap);
 void jaas_file_free(struct jaas_file *);
+/* Sets KRB5_CONFIG, if it is unset, from -Djava.security.krb5.conf in KAFKA_OPTS.  Call it before
+ * there are threads. */
+void jaas_file_export_krb5_conf(void);

@@ -35,7 +35,7 @@ static bool read_module(struct arena *a, const struct node_authn *l, enum sasl_m
 	const char *wrong;
 
 	text_printf(why, "controller listener %.*s has SASL: ", (int)l->listener.n, l->listener.at);
-	if (!sasl_find(l->mechanism, mechanism) || *mechanism == SASL_BEARER) {
+	if (!sasl_find(l->mechanism, mechanism) || !sasl_uses_password(*mechanism)) {
 		text_printf(why,
 			    "nodes cannot authenticate with %.*s: set "
 			    "sasl.mechanism.controller.protocol to PLAIN, SCRAM-SHA-256 or "

@@ -40,7 +40,7 @@ Version: $version
 Architecture: $arch
 Maintainer: Weir maintainers <weir@localhost>
 Depends: $needs, passwd
-Recommends: ca-certificates
+Recommends: ca-certificates, libsasl2-modules-gssapi-mit
 Suggests: kcat
 Section: database
 Priority: optional

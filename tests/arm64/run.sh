@@ -10,7 +10,7 @@ jobs=${JOBS:-$(nproc)}
 sh deploy/setup.sh build arm64 || exit 1
 tests/arm64/sysroot.sh "$sysroot" libcurl4-openssl-dev libjose-dev libjansson-dev libre2-dev \
 	libevent-dev libprotobuf-c-dev zlib1g-dev liblz4-dev \
-	libzstd-dev libsnappy-dev libpcre2-dev libssl-dev librdkafka-dev || exit 1
+	libzstd-dev libsnappy-dev libpcre2-dev libssl-dev libkrb5-dev librdkafka-dev || exit 1
 
 tests=$(find tests/unit -name '*_test.c' | grep -F -- "${T:-}" | sed "s,^,$out/,; s,\\.c\$,," | sort)
 # shellcheck disable=SC2086 # a list of words

@@ -134,8 +134,8 @@ def wrong_credentials_are_explained_and_changed_ones_are_taken():
         for options, code, says in (({"password": "wrong-secret"}, 5, "did not authenticate user reader"),
                                     ({"ssl_truststore_location": stranger.pem}, 3, "not signed by a trusted CA"),
                                     ({"ssl_truststore_location": source.path("none.pem")}, 2, "cannot be read"),
-                                    ({"mechanism": "GSSAPI"}, 2, "must be SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN"),
-                                    ({"mechanism": "OAUTHBEARER"}, 2, "must be SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN")):
+                                    ({"mechanism": "GSSAPI"}, 2, "needs sasl.kerberos.service.name"),
+                                    ({"mechanism": "OAUTHBEARER"}, 2, "needs sasl.oauthbearer.token.endpoint.url")):
             expect_refusal(copy, [*create, source.write_config(**options)], code, says)
         copy.weir("mirror", *create, source.write_config())
         os.remove(source.path("reader.properties"))

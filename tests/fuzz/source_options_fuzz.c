@@ -13,7 +13,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 	if (!source_options_parse((struct str){ (const char *)bytes, n }, &mem, &first)) {
 		struct str packed = source_options_pack(&first, &mem);
 
-		ASSERT(!first.has_sasl || (first.user.n > 0 && first.mechanism != SASL_BEARER));
+		ASSERT(!first.has_sasl || first.user.n > 0);
+		ASSERT(first.mechanism != SASL_GSSAPI || first.keytab.n > 0);
 		ASSERT(!source_options_parse(packed, &mem, &second));
 		ASSERT(str_eq(packed, source_options_pack(&second, &mem)));
 		ASSERT(first.skips_host_check == second.skips_host_check);

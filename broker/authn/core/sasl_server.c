@@ -159,6 +159,7 @@ enum sasl_server_next sasl_server_step(struct sasl_server *s, const struct meta_
 	case SASL_SCRAM_256:
 	case SASL_SCRAM_512: return take_scram(s, t, token, nonce);
 	case SASL_BEARER:
+	case SASL_GSSAPI:
 	case SASL_MECHANISMS: break;
 	}
 	return refuse(s, "there is no such mechanism");

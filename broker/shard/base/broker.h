@@ -34,6 +34,7 @@ struct broker {
 	struct tls_context *tls[BROKER_LISTENERS_MAX + 1];
 	struct tls_context *token_trust[BROKER_LISTENERS_MAX]; /* of oauth_keys; NULL: none */
 	const struct oauth_keys_status *token_status[BROKER_LISTENERS_MAX]; /* the same */
+	const struct sasl_provider_ops *sasl_providers; /* NULL in the simulator */
 	struct tls_overrides *tls_overrides; /* shard 0's; NULL: the env has no TLS */
 	struct uuid incarnation; /* random per start */
 	struct history_position seen_at_start; /* of the metadata, as the log directories say */

@@ -98,6 +98,9 @@ static void add_listener(struct builder *b, const struct broker_listener *l, boo
 			text_str(&t, sasl_name((enum sasl_mechanism)m));
 		}
 	add_setting(b, name_option(b, l, "sasl.enabled.mechanisms"), str_of(mechanisms));
+	if (l->sasl.has[SASL_GSSAPI])
+		add_digest(b, name_option(b, l, "sasl.kerberos.principal.to.local.rules"),
+			   l->sasl.by[SASL_GSSAPI].kerberos_rules, '\0');
 }
 
 Weir__Settings *settings_describe(const struct broker *broker, struct arena *mem)

@@ -30,13 +30,13 @@
 #define HANDLERS "clients are authenticated by `weir users`, sasl.jaas.config and " \
 	"sasl.oauthbearer.*"
 #define JWKS_RETRY "retries of the JWKS download are fixed"
-#define KERBEROS "Kerberos is not supported"
+#define KERBEROS "MIT Kerberos gets new tickets from the keytab when they are needed"
 #define METADATA_LOG "metadata.log.max.record.bytes.between.snapshots alone bounds the metadata log"
 #define METRICS "metrics are served at /metrics, without reporters or JMX"
 #define OFFSETS_CODEC "__consumer_offsets is not compressed"
 #define OPENSSL "TLS comes from OpenSSL, without Java's providers and factories"
 #define PATTERNS "patterns are matched again when topics change"
-#define PEER_LOGIN "brokers authenticate to each other with the password in sasl.jaas.config"
+#define PEER_LOGIN "brokers authenticate to each other with the password or keytab in sasl.jaas.config"
 #define POLICY "a policy would not be enforced"
 #define PRINCIPALS "clients would get other names than the ACLs expect; " \
 	"ssl.principal.mapping.rules can rename certificates"
@@ -356,8 +356,8 @@ const struct kafka_option kafka_broker_options[] = {
 	BROKER("sasl.jaas.config", "", DYNAMIC, SECRET),
 	IGNORED("sasl.kerberos.kinit.cmd", "/usr/bin/kinit", KERBEROS, DYNAMIC),
 	IGNORED("sasl.kerberos.min.time.before.relogin", "60000", KERBEROS, TUNING),
-	IGNORED("sasl.kerberos.principal.to.local.rules", "DEFAULT", KERBEROS, DYNAMIC),
-	IGNORED("sasl.kerberos.service.name", "", KERBEROS, DYNAMIC),
+	BROKER("sasl.kerberos.principal.to.local.rules", "DEFAULT", DYNAMIC),
+	BROKER("sasl.kerberos.service.name", "", DYNAMIC),
 	IGNORED("sasl.kerberos.ticket.renew.jitter", "0.05", KERBEROS, TUNING),
 	IGNORED("sasl.kerberos.ticket.renew.window.factor", "0.8", KERBEROS, TUNING),
 	IGNORED("sasl.login.callback.handler.class", "", PEER_LOGIN),

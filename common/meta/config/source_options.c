@@ -14,6 +14,12 @@ enum option {
 	USER,
 	PASSWORD,
 	TOKEN_AUTH,
+	SERVICE,
+	KEYTAB,
+	TOKEN_URL,
+	SCOPE,
+	EXTENSIONS,
+	TOKEN_TRUSTED,
 	KEY,
 	CHAIN,
 	TRUSTED,
@@ -29,6 +35,12 @@ static const char *const names[OPTIONS] = {
 	[USER] = "sasl.username",
 	[PASSWORD] = "sasl.password",
 	[TOKEN_AUTH] = "sasl.tokenauth",
+	[SERVICE] = "sasl.kerberos.service.name",
+	[KEYTAB] = "sasl.kerberos.keytab.base64",
+	[TOKEN_URL] = "sasl.oauthbearer.token.endpoint.url",
+	[SCOPE] = "sasl.oauthbearer.scope",
+	[EXTENSIONS] = "sasl.oauthbearer.extensions",
+	[TOKEN_TRUSTED] = "sasl.oauthbearer.truststore.certificates",
 	[KEY] = "ssl.keystore.key",
 	[CHAIN] = "ssl.keystore.certificate.chain",
 	[TRUSTED] = "ssl.truststore.certificates",
@@ -84,16 +96,44 @@ static const char *parse_protocol(struct str value, struct source_options *o)
 	return "security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
 }
 
-static const char *parse_sasl(const struct str values[OPTIONS], struct source_options *o)
+/* Without its own keytab a mirror would use the tickets of the broker's account. */
+static const char *parse_kerberos(const struct str values[OPTIONS], struct arena *mem,
+				  struct source_options *o)
 {
-	if (!sasl_find(values[MECHANISM], &o->mechanism) || o->mechanism == SASL_BEARER)
-		return "sasl.mechanism must be SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN";
+	o->service = values[SERVICE];
+	if (o->user.n == 0 || values[KEYTAB].n == 0 ||
+	    !base64_read(mem, values[KEYTAB], &o->keytab) || o->keytab.n == 0)
+		return "a mirror cannot use a ticket cache: sasl.jaas.config needs useKeyTab=true, "
+		       "a "
+		       "keyTab and a principal";
+	return o->service.n > 0 ? NULL : "GSSAPI needs sasl.kerberos.service.name";
+}
+
+static const char *parse_oauth(const struct str values[OPTIONS], struct source_options *o)
+{
+	o->token_url = values[TOKEN_URL];
+	o->scope = values[SCOPE];
+	o->extensions = values[EXTENSIONS];
+	o->token_trusted = values[TOKEN_TRUSTED];
+	return o->token_url.n > 0 ? NULL : "OAUTHBEARER needs sasl.oauthbearer.token.endpoint.url";
+}
+
+static const char *parse_sasl(const struct str values[OPTIONS], struct arena *mem,
+			      struct source_options *o)
+{
+	if (!sasl_find(values[MECHANISM], &o->mechanism))
+		return "sasl.mechanism must be SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, GSSAPI or "
+		       "OAUTHBEARER";
 	o->user = values[USER];
+	if (o->mechanism == SASL_GSSAPI)
+		return parse_kerberos(values, mem, o);
 	o->password = values[PASSWORD];
 	if (o->user.n == 0 || o->password.n == 0)
 		return "SASL needs a username and a password";
 	if (o->user.n > CREDENTIAL_BYTES_MAX || o->password.n > CREDENTIAL_BYTES_MAX)
 		return "the username or the password is longer than 4096 bytes";
+	if (o->mechanism == SASL_BEARER)
+		return parse_oauth(values, o);
 	if (values[TOKEN_AUTH].n > 0 && parse_bool(values[TOKEN_AUTH], &o->is_delegated))
 		return "tokenauth must be true or false";
 	if (o->is_delegated && o->mechanism == SASL_PLAIN)
@@ -124,14 +164,15 @@ const char *source_options_parse(struct str packed, struct arena *mem, struct so
 	*o = (struct source_options){ 0 };
 	if ((why = unpack_values(packed, mem, values)) ||
 	    (why = parse_protocol(values[PROTOCOL], o)) ||
-	    (o->has_sasl && (why = parse_sasl(values, o))))
+	    (o->has_sasl && (why = parse_sasl(values, mem, o))))
 		return why;
 	return o->has_tls ? parse_tls(values, o) : NULL;
 }
 
 /* ---- packing --------------------------------------------------------------------------------- */
 
-static void list_values(const struct source_options *o, struct str values[OPTIONS])
+static void list_values(const struct source_options *o, struct arena *mem,
+			struct str values[OPTIONS])
 {
 	values[PROTOCOL] = str_of(name_protocol(o->has_sasl, o->has_tls));
 	if (o->has_sasl) {
@@ -139,6 +180,12 @@ static void list_values(const struct source_options *o, struct str values[OPTION
 		values[USER] = o->user;
 		values[PASSWORD] = o->password;
 		values[TOKEN_AUTH] = str_of(o->is_delegated ? "true" : NULL);
+		values[SERVICE] = o->service;
+		values[KEYTAB] = o->keytab.n > 0 ? base64_of(mem, o->keytab) : (struct str){ 0 };
+		values[TOKEN_URL] = o->token_url;
+		values[SCOPE] = o->scope;
+		values[EXTENSIONS] = o->extensions;
+		values[TOKEN_TRUSTED] = o->token_trusted;
 	}
 	if (o->has_tls) {
 		values[KEY] = o->key;
@@ -157,7 +204,7 @@ struct str source_options_pack(const struct source_options *o, struct arena *mem
 	struct str values[OPTIONS] = { 0 };
 	uint8_t *packed;
 
-	list_values(o, values);
+	list_values(o, mem, values);
 	all.options = list;
 	for (int i = 0; i < OPTIONS; i++) {
 		if (str_null(values[i]))

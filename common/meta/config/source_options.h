@@ -9,9 +9,12 @@
 struct source_options {
 	bool has_tls, has_sasl;
 	/* SASL */
-	enum sasl_mechanism mechanism; /* never SASL_BEARER */
+	enum sasl_mechanism mechanism;
+	/* GSSAPI: the principal; OAUTHBEARER: the client id and secret */
 	struct str user, password;
 	bool is_delegated; /* they are the id and HMAC of a delegation token */
+	struct str service, keytab; /* GSSAPI; the contents of the file */
+	struct str token_url, scope, extensions, token_trusted; /* as in struct oauth_login */
 	/* TLS.  PEM; without `trusted`, which may hold revocation lists, the system's CAs count. */
 	struct str key, chain, trusted;
 	struct str protocols, ciphers; /* empty: the defaults */

@@ -94,6 +94,7 @@ static void begin_setup(struct bench_conn *c, unsigned steps)
 	struct setup_conf conf = client_authn_get_setup(c->cli);
 
 	conf.software = CLIENT_ID;
+	conf.host = c->to.host;
 	setup_begin(&c->setup, conf, &c->session, &c->env->prng, steps);
 	send_frame(c, setup_encode_request(&c->setup, c->env->bufs));
 }

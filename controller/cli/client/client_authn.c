@@ -4,9 +4,11 @@
 #include "common/env/address.h"
 #include "common/rpc/node_authn.h"
 #include "controller/cli/client/client_conf.h"
+#include "controller/cli/client/client_provider.h"
 
 struct cli_authn {
 	struct setup_conf setup;
+	struct sasl_provider_conf provider;
 };
 
 static bool refuse(struct cli *cli, const char *what)
@@ -15,42 +17,65 @@ static bool refuse(struct cli *cli, const char *what)
 	return false;
 }
 
-static bool read_user(struct cli *cli, struct setup_login *l)
+static const char *read_user(struct cli *cli, const struct jaas *j, struct setup_conf *setup)
 {
-	struct str text = client_conf_get(cli, "sasl.jaas.config");
-	const char *wrong;
-	struct jaas j;
+	struct setup_login *l = &setup->login;
 
 	l->user = client_conf_get(cli, "sasl.username");
 	l->password = client_conf_get(cli, "sasl.password");
-	if (text.n > 0) {
-		if ((wrong = jaas_read(&cli->mem, text, &j)))
-			return refuse(cli,
-				      arena_printf(&cli->mem, "sasl.jaas.config %s", wrong).at);
-		l->user = jaas_get(&j, STR("username"));
-		l->password = jaas_get(&j, STR("password"));
-		l->is_delegated = str_same(jaas_get(&j, STR("tokenauth")), STR("true"));
+	if (!str_null(j->module)) {
+		l->user = jaas_get(j, STR("username"));
+		l->password = jaas_get(j, STR("password"));
+		l->is_delegated = str_same(jaas_get(j, STR("tokenauth")), STR("true"));
 	}
-	return (l->user.n > 0 && l->password.n > 0) ||
-	       refuse(cli, "sasl.jaas.config must have a username and a password");
+	if (l->user.n == 0 || l->password.n == 0)
+		return "sasl.jaas.config must have a username and a password";
+	setup->subject = arena_printf(&cli->mem, "user %s", cli_z(cli, l->user)).at;
+	return NULL;
+}
+
+/* Files for Kerberos often name no mechanism, because GSSAPI is Kafka's default. */
+static bool choose_mechanism(struct cli *cli, const struct jaas *j, enum sasl_mechanism *out)
+{
+	struct str name = client_conf_get(cli, "sasl.mechanism");
+	bool is_kerberos = str_null(j->module)
+				   ? client_conf_get(cli, "sasl.kerberos.service.name").n > 0 &&
+					     client_conf_get(cli, "sasl.username").n == 0
+				   : str_has_suffix(j->module, STR("Krb5LoginModule"));
+
+	*out = is_kerberos ? SASL_GSSAPI : SASL_SCRAM_256;
+	return name.n == 0 || sasl_find(name, out);
 }
 
 bool client_authn_load(struct cli *cli)
 {
-	struct str name = client_conf_get(cli, "sasl.mechanism");
-	struct setup_conf setup = { .origin = client_conf_path(cli) };
+	struct str entry = client_conf_get(cli, "sasl.jaas.config");
+	struct cli_authn a = { .setup = { .subject = "this client",
+					  .origin = client_conf_path(cli) } };
+	enum sasl_mechanism *mechanism = &a.setup.login.mechanism;
+	struct jaas j = { 0 };
+	const char *wrong;
 
 	if (!address_has_sasl(client_conf_get(cli, "security.protocol")))
 		return true;
-	if (!sasl_find(name.n ? name : STR("SCRAM-SHA-256"), &setup.login.mechanism) ||
-	    setup.login.mechanism == SASL_BEARER)
-		return refuse(cli, "sasl.mechanism must be SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN");
-	if (!read_user(cli, &setup.login))
-		return false;
-	setup.subject = arena_printf(&cli->mem, "user %s", cli_z(cli, setup.login.user)).at;
-	cli->authn = arena_must(&cli->mem, sizeof(*cli->authn));
-	cli->authn->setup = setup;
+	if (entry.n > 0 && (wrong = jaas_read(&cli->mem, entry, &j)))
+		return refuse(cli, arena_printf(&cli->mem, "sasl.jaas.config %s", wrong).at);
+	if (!choose_mechanism(cli, &j, mechanism))
+		return refuse(cli, "sasl.mechanism must be SCRAM-SHA-256, SCRAM-SHA-512, PLAIN, "
+				   "GSSAPI or OAUTHBEARER");
+	wrong = sasl_uses_password(*mechanism)
+			? read_user(cli, &j, &a.setup)
+			: client_provider_open(cli, *mechanism, &j, &a.provider, &a.setup.provider);
+	if (wrong)
+		return refuse(cli, wrong);
+	cli->authn = arena_must(&cli->mem, sizeof(a));
+	*cli->authn = a;
 	return true;
+}
+
+const struct sasl_provider_conf *client_authn_get_provider_conf(const struct cli *cli)
+{
+	return cli->authn && cli->authn->setup.provider ? &cli->authn->provider : NULL;
 }
 
 struct setup_conf client_authn_get_setup(const struct cli *cli)
@@ -63,7 +88,7 @@ struct setup_conf client_authn_get_setup(const struct cli *cli)
 
 void client_authn_derive_secret(const struct cli *cli, struct secret *out)
 {
-	if (cli->authn)
+	if (cli->authn && !cli->authn->setup.provider)
 		node_authn_derive(cli->authn->setup.login.user, cli->authn->setup.login.password,
 				  out);
 }

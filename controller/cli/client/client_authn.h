@@ -12,5 +12,7 @@
 must_check bool client_authn_load(struct cli *);
 /* Without SASL its login has no user. */
 struct setup_conf client_authn_get_setup(const struct cli *);
-/* Derives the secret for a controller listener with SASL; does nothing without a login. */
+/* The options of GSSAPI or OAUTHBEARER; NULL with other mechanisms. */
+const struct sasl_provider_conf *client_authn_get_provider_conf(const struct cli *);
+/* Derives the secret for a controller listener with SASL; does nothing without a password. */
 void client_authn_derive_secret(const struct cli *, struct secret *);

@@ -14,9 +14,10 @@
 
 /* The keys that weir reads beside the rows of TLS. */
 static const struct conf_row login_rows[] = {
-	{ .name = "security.protocol" }, { .name = "sasl.mechanism" },
-	{ .name = "sasl.jaas.config" },  { .name = "sasl.username" },
-	{ .name = "sasl.password" },     { .name = "cluster.secret.file" },
+	{ .name = "security.protocol" },    { .name = "sasl.mechanism" },
+	{ .name = "sasl.jaas.config" },     { .name = "sasl.username" },
+	{ .name = "sasl.password" },        { .name = "cluster.secret.file" },
+	{ .name = "sasl.kerberos.keytab" }, { .name = "sasl.kerberos.principal" },
 };
 
 /* SECURITY_PROTOCOL and security-protocol become security.protocol. */

@@ -100,13 +100,15 @@ static enum err exchange_setup_request(struct kafka *k, struct setup *s, int64_t
 
 static enum err run_setup(struct kafka *k, enum setup_step step, int64_t deadline_ms)
 {
+	struct setup_conf conf = client_authn_get_setup(k->cli);
 	struct prng prng; /* not in cli->authn, which threads share */
 	struct setup s;
 	enum err e;
 
 	if (getrandom(&prng, sizeof(prng), 0) != sizeof(prng))
 		return ERR_IO;
-	setup_begin(&s, client_authn_get_setup(k->cli), &k->session, &prng, step);
+	conf.host = k->to.host;
+	setup_begin(&s, conf, &k->session, &prng, step);
 	e = read_ahead(k, &s.mem, deadline_ms);
 	while (!e && s.request)
 		e = exchange_setup_request(k, &s, deadline_ms);

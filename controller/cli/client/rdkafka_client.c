@@ -2,6 +2,7 @@
 #include "controller/cli/client/rdkafka_client.h"
 
 #include "common/base/text.h"
+#include "common/net/sasl_provider.h"
 #include "common/net/tls_export.h"
 #include "controller/cli/client/client_authn.h"
 #include "controller/cli/client/client_conf.h"
@@ -87,10 +88,36 @@ static bool set_tls(struct cli *cli, rd_kafka_conf_t *conf)
 	return !tls.has_chain || set_chain(cli, conf, tls.certificates);
 }
 
+/* MIT Kerberos gets the tickets, so librdkafka must not run kinit. */
+static bool set_kerberos(struct cli *cli, rd_kafka_conf_t *conf)
+{
+	struct str service = client_authn_get_provider_conf(cli)->kerberos.service;
+	char cause[SASL_WHY_BYTES];
+	struct text why;
+
+	text_init(&why, cause, sizeof(cause));
+	if (!sasl_kerberos_make_default(client_authn_get_setup(cli).provider, &why)) {
+		cli_fail(cli, CLI_DENIED, "%s: %s", client_conf_path(cli), cause);
+		return false;
+	}
+	return rdkafka_set_property(cli, conf, "sasl.mechanism", "GSSAPI") &&
+	       rdkafka_set_property(cli, conf, "sasl.kerberos.service.name", cli_z(cli, service)) &&
+	       rdkafka_set_property(cli, conf, "sasl.kerberos.min.time.before.relogin", "0");
+}
+
 static bool set_sasl(struct cli *cli, rd_kafka_conf_t *conf)
 {
 	struct setup_login login = client_authn_get_setup(cli).login;
 
+	if (login.mechanism == SASL_GSSAPI)
+		return set_kerberos(cli, conf);
+	if (login.mechanism == SASL_BEARER) {
+		cli_fail(cli, CLI_USAGE,
+			 "%s: this command cannot authenticate with OAUTHBEARER: use a password, "
+			 "Kerberos or a certificate",
+			 client_conf_path(cli));
+		return false;
+	}
 	if (login.is_delegated) {
 		cli_fail(cli, CLI_USAGE,
 			 "%s: this command uses librdkafka, which cannot authenticate with a "
@@ -113,13 +140,16 @@ static bool set_sasl(struct cli *cli, rd_kafka_conf_t *conf)
 /* ---- clients --------------------------------------------------------------------------------- */
 
 /* librdkafka retries a refused login in silence, and the command would end with a transport error.
- * The nonce cannot be corrected from outside, because the proof signs it. */
-static void warn_of_refused_scram(const rd_kafka_t *client, int level, const char *facility,
-				  const char *line)
+ * SCRAM's nonce cannot be corrected from outside, because the proof signs it. */
+static void warn_of_failed_login(const rd_kafka_t *client, int level, const char *facility,
+				 const char *line)
 {
 	static atomic_bool has_warned;
 
 	(void)client, (void)level, (void)facility;
+	if (strstr(line, "No worthy mechs") && !atomic_exchange(&has_warned, true))
+		fprintf(stderr, "warning: this command uses librdkafka, which needs a plugin for "
+				"GSSAPI: install libsasl2-modules-gssapi-mit\n");
 	if (rd_kafka_version() >= CORRECT_SCRAM_SINCE ||
 	    !strstr(line, "SASL authentication error") || !strstr(line, "SCRAM") ||
 	    atomic_exchange(&has_warned, true))
@@ -145,7 +175,7 @@ rd_kafka_conf_t *rdkafka_new_conf(struct cli *cli, const char *bootstrap)
 		return NULL;
 	conf = rd_kafka_conf_new();
 	if (!cli_switch(cli, "explain"))
-		rd_kafka_conf_set_log_cb(conf, warn_of_refused_scram);
+		rd_kafka_conf_set_log_cb(conf, warn_of_failed_login);
 	if (rdkafka_set_property(cli, conf, "bootstrap.servers", format_brokers(cli, &brokers)) &&
 	    rdkafka_set_property(cli, conf, "client.id", "weir") &&
 	    rdkafka_set_property(cli, conf, "security.protocol",

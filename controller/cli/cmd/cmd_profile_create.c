@@ -173,7 +173,7 @@ static int write_login(struct cli *cli, struct text *t, struct str file)
 	if (str_null(mechanism))
 		mechanism = properties_get(cli, file, "sasl.mechanism");
 	if (!sasl_find(str_null(mechanism) ? STR("SCRAM-SHA-256") : mechanism, &known) ||
-	    known == SASL_BEARER)
+	    !sasl_uses_password(known))
 		return cli_fail(cli, CLI_USAGE,
 				"--mechanism must be SCRAM-SHA-256, SCRAM-SHA-512 or PLAIN");
 	if ((code = password_read_existing(cli, user, &password)))

@@ -1,6 +1,8 @@
 /* source_cluster.c - see source_cluster.h. */
 #include "controller/cli/mirror/source_cluster.h"
 
+#include "common/env/sasl_provider.h"
+#include "common/env/whole_file.h"
 #include "common/meta/config/source_options.h"
 #include "common/net/tls_export.h"
 #include "controller/cli/base/out.h"
@@ -12,6 +14,8 @@
 #include "controller/cli/client/link.h"
 #include "controller/cli/client/profile_store.h"
 #include "controller/cli/mirror/mirror_state.h"
+
+#define KEYTAB_BYTES_MAX (64 << 10)
 
 static void give_flag(struct cli *cli, const char *name, const char *value)
 {
@@ -130,8 +134,31 @@ void source_cluster_close(struct source_cluster *s)
 
 /* ---- packing --------------------------------------------------------------------------------- */
 
-static void export_login(const struct cli *cli, struct source_options *o)
+static const char *export_kerberos(struct cli *cli, const struct kerberos_login *login,
+				   struct source_options *o)
 {
+	o->user = login->principal;
+	o->service = login->service;
+	if (login->keytab_path.n > 0 && whole_file_read(&cli->mem, cli_z(cli, login->keytab_path),
+							KEYTAB_BYTES_MAX, &o->keytab))
+		return "the keyTab cannot be read, or exceeds 64 KiB: export only the mirror's "
+		       "principal";
+	return NULL;
+}
+
+static void export_oauth(const struct oauth_login *login, struct source_options *o)
+{
+	o->user = login->client_id;
+	o->password = login->secret;
+	o->token_url = login->url;
+	o->scope = login->scope;
+	o->extensions = login->extensions;
+	o->token_trusted = login->trusted;
+}
+
+static const char *export_login(struct cli *cli, struct source_options *o)
+{
+	const struct sasl_provider_conf *provider = client_authn_get_provider_conf(cli);
 	struct setup_login login = client_authn_get_setup(cli).login;
 
 	o->has_sasl = true;
@@ -139,6 +166,9 @@ static void export_login(const struct cli *cli, struct source_options *o)
 	o->user = login.user;
 	o->password = login.password;
 	o->is_delegated = login.is_delegated;
+	if (login.mechanism == SASL_BEARER)
+		export_oauth(&provider->oauth, o);
+	return login.mechanism == SASL_GSSAPI ? export_kerberos(cli, &provider->kerberos, o) : NULL;
 }
 
 static const char *export_tls(struct cli *cli, struct source_options *o)
@@ -170,8 +200,8 @@ int source_cluster_pack_options(struct source_cluster *s, ProtobufCBinaryData *p
 	const char *why = cli->tls ? export_tls(cli, &options) : NULL;
 	struct str bytes;
 
-	if (cli->authn)
-		export_login(cli, &options);
+	if (!why && cli->authn)
+		why = export_login(cli, &options);
 	bytes = source_options_pack(&options, &s->conf_mem);
 	if (why || (why = source_options_parse(bytes, &cli->mem, &parsed)))
 		return cli_fail(cli, CLI_USAGE, "%s: %s", client_conf_path(cli), why);

@@ -218,7 +218,7 @@ static void begin(const char *password)
 	rig.record.has_source_options = true;
 	rig.record.source_options =
 		(ProtobufCBinaryData){ packed.n, (uint8_t *)(uintptr_t)packed.at };
-	rig.source = source_new(&rig.fake.env, &rig.record);
+	rig.source = source_new(&rig.fake.env, NULL, &rig.record);
 }
 
 static void end(void)
@@ -380,7 +380,7 @@ TEST(unusable_options_fail_every_call)
 	rig.record.source_options.len--;
 	EXPECT(!source_matches(rig.source, &rig.record));
 	source_free(rig.source);
-	rig.source = source_new(&rig.fake.env, &rig.record);
+	rig.source = source_new(&rig.fake.env, NULL, &rig.record);
 	EXPECT_EQ(call(SOURCE_ANY_BROKER, API_METADATA), ERR_INVALID);
 	SAYS("the options are malformed");
 	EXPECT_EQ(rig.fake.n_dialled, 0);

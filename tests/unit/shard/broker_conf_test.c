@@ -176,8 +176,6 @@ TEST(logins_that_nobody_could_pass_are_refused)
 	static const char sasl[] = "listeners=SASL_PLAINTEXT://:9092\n";
 	char text[256];
 
-	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=GSSAPI", sasl);
-	EXPECT(refused_for(text, "GSSAPI (Kerberos) is not supported"));
 	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=GSSAPI,PLAIN,SCRAM-SHA-1", sasl);
 	EXPECT(refused_for(text, "SCRAM-SHA-1 is not supported"));
 	snprintf(text, sizeof(text), "%ssasl.enabled.mechanisms=PLAIN,OAUTHBEARER", sasl);
