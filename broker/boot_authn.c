@@ -22,13 +22,12 @@ static void choose_peer_mechanism(const struct boot *p, struct sasl_conf *c)
 
 static enum err open_peer(struct boot *p, char *why, size_t cap)
 {
-	struct broker_listener *l = &p->conf.listener[p->conf.inter_broker];
+	const struct broker_listener *l = &p->conf.listener[p->conf.inter_broker];
 	struct uuid salt = p->broker.incarnation;
 	enum err e;
 
 	if (!l->sasl.is_on)
 		return ERR_OK;
-	choose_peer_mechanism(p, &l->sasl);
 	arena_init(&p->peer_mem, JAAS_ARENA_BYTES);
 	if ((e = sasl_conf_peer(&p->peer_mem, &l->sasl, l->name, &p->peer, why, cap)))
 		return e;
@@ -53,12 +52,13 @@ static bool has_only_kerberos(const struct sasl_conf *c)
 	return true;
 }
 
-/* Earlier releases ignored GSSAPI beside another mechanism, so a mistake there is only a warning. */
+/* Earlier releases ignored GSSAPI beside another mechanism, so a mistake there only warns. */
 static enum err open_kerberos(struct boot *p, int listener, char *why, size_t cap)
 {
-	bool is_for_peers = listener == p->conf.inter_broker && p->peer.mechanism == SASL_GSSAPI;
 	struct str name = p->conf.listener[listener].name;
 	struct sasl_conf *c = &p->conf.listener[listener].sasl;
+	bool is_for_peers = listener == p->conf.inter_broker &&
+			    str_eq(c->by[0].to_brokers, sasl_name(SASL_GSSAPI));
 	char cause[SASL_WHY_BYTES];
 	struct text t;
 
@@ -127,18 +127,22 @@ static void derive_secret(struct boot *p)
 
 enum err boot_authn_open(struct boot *p, char *why, size_t cap)
 {
-	enum err e = open_peer(p, why, cap);
+	enum err e = ERR_OK;
 
-	derive_secret(p);
 	warn_of_unused_kerberos(&p->conf);
+	choose_peer_mechanism(p, &p->conf.listener[p->conf.inter_broker].sasl);
+	for (int i = 0; i < p->conf.n_listeners && !e; i++)
+		if (p->conf.listener[i].sasl.has[SASL_GSSAPI])
+			e = open_kerberos(p, i, why, cap);
+	if (!e)
+		e = open_peer(p, why, cap);
+	derive_secret(p);
 	for (int i = 0; i < p->conf.n_listeners && !e; i++) {
 		const struct sasl_conf *c = &p->conf.listener[i].sasl;
 
 		if (c->is_on && c->has[SASL_BEARER])
 			e = oauth_keys_open(p->env[0], p->download, &c->by[SASL_BEARER],
 					    &p->broker.oauth_keys[i], why, cap);
-		if (!e && c->is_on && c->has[SASL_GSSAPI])
-			e = open_kerberos(p, i, why, cap);
 		p->broker.token_trust[i] = oauth_keys_get_trust(p->broker.oauth_keys[i]);
 		p->broker.token_status[i] = oauth_keys_get_status(p->broker.oauth_keys[i]);
 	}

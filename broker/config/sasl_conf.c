@@ -44,8 +44,7 @@ static const struct conf_row rows[] = {
 		 "this broker's" },
 	{ .name = "sasl.kerberos.principal.to.local.rules", .type = CONF_LIST,
 	  .at = AT(kerberos_rules), .def = "DEFAULT", .is_scoped = true,
-	  .doc = "how a Kerberos principal becomes a user: DEFAULT or "
-		 "RULE:[n:format](filter)s/from/to/g/L; the first that applies decides" },
+	  .doc = "how a Kerberos principal becomes a user; the first rule that applies decides" },
 	{ .name = "sasl.oauthbearer.jwks.endpoint.url", .type = CONF_STR, .at = AT(bearer.keys),
 	  .def = "", .is_scoped = true,
 	  .doc = "the keys that sign OAUTHBEARER tokens (a JWKS): https://, http:// or file:///" },

@@ -154,6 +154,33 @@ static void prepare_cache(struct net_provider *p)
 	pthread_mutex_unlock(&p->lock);
 }
 
+/* gss_acquire_cred_from checks this too, but MIT 1.20 leaks memory when the key is missing. */
+static bool check_server_key(const struct kerberos *k, struct text *why)
+{
+	krb5_context context = NULL;
+	krb5_principal name = NULL;
+	krb5_keytab keytab = NULL;
+	krb5_keytab_entry entry;
+	krb5_error_code code;
+
+	if ((code = krb5_init_context(&context)) ||
+	    (code = krb5_parse_name(context, k->principal, &name)) ||
+	    (code = krb5_kt_resolve(context, k->keytab, &keytab)) ||
+	    (code = krb5_kt_get_entry(context, keytab, name, 0, 0, &entry))) {
+		const char *message = krb5_get_error_message(context, code);
+
+		text_printf(why, "the keytab %s cannot be used: %s", k->keytab, message);
+		krb5_free_error_message(context, message);
+	} else {
+		krb5_free_keytab_entry_contents(context, &entry);
+	}
+	if (keytab)
+		krb5_kt_close(context, keytab);
+	krb5_free_principal(context, name);
+	krb5_free_context(context);
+	return code == 0;
+}
+
 /* With a client's keytab, MIT gets the ticket-granting ticket when it needs one. */
 static bool acquire_credential(struct net_provider *p, gss_cred_id_t *out, struct text *why)
 {
@@ -168,6 +195,8 @@ static bool acquire_credential(struct net_provider *p, gss_cred_id_t *out, struc
 	gss_name_t name = GSS_C_NO_NAME;
 	OM_uint32 minor = 0;
 
+	if (is_server && k->principal && !check_server_key(k, why))
+		return false;
 	if (k->principal &&
 	    !import_name(str_of(k->principal), GSS_KRB5_NT_PRINCIPAL_NAME, &name, why))
 		return false;

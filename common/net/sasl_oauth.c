@@ -1,7 +1,7 @@
 /* sasl_oauth.c - the client side of OAUTHBEARER, with tokens from the client credentials grant.
  *
  * The secret goes to the configured host only: redirects are not followed, and a proxy is used only
- * with https.  Nothing of a response is quoted, because whoever creates a mirror chooses the URL. */
+ * with https.  No response is quoted, because whoever creates a mirror chooses the URL. */
 #include "common/net/sasl_backend.h"
 
 #include "common/base/json_read.h"

@@ -89,7 +89,9 @@ static void deliver_result(struct mail *m)
 {
 	struct net_exchange *x = CONTAINER_OF(m, struct net_exchange, mail);
 
+	pthread_mutex_lock(&lock); /* so the thread has left env_post before this actor can end */
 	x->base.is_busy = false;
+	pthread_mutex_unlock(&lock);
 	if (x->is_abandoned)
 		free_exchange(x);
 	else

@@ -178,6 +178,7 @@ def a_mirror_renews_its_tickets_and_a_hung_kdc_holds_up_nothing_else() -> None:
         wait_for(lambda: "the KDC does not respond" in json.dumps(mirror.describe(copy)), 90, "the mirror to name the KDC")
         expect_eq(run_kcat(copy.secure, "-P", "-t", "own", data="x\n").returncode, 0, "kcat with its cached ticket")
         copy.restart(1)
+        expect_eq(copy.log_text(1).count(" clean=1"), 2, "clean stops, with the one that added the listener")
         Login().expect_success(copy)
         kdc.process.send_signal(signal.SIGCONT)
         copy_records()

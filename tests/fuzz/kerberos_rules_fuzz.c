@@ -1,4 +1,4 @@
-/* kerberos_rules_fuzz.c - a line of rules, then a principal: a user is never empty, and has no / or @. */
+/* kerberos_rules_fuzz.c - a line of rules, then a principal: a user is always a simple name. */
 #include "common/env/kerberos_rules.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n);

@@ -36,7 +36,7 @@
 #define OFFSETS_CODEC "__consumer_offsets is not compressed"
 #define OPENSSL "TLS comes from OpenSSL, without Java's providers and factories"
 #define PATTERNS "patterns are matched again when topics change"
-#define PEER_LOGIN "brokers authenticate to each other with the password or keytab in sasl.jaas.config"
+#define PEER_LOGIN "brokers authenticate to each other with the credentials in sasl.jaas.config"
 #define POLICY "a policy would not be enforced"
 #define PRINCIPALS "clients would get other names than the ACLs expect; " \
 	"ssl.principal.mapping.rules can rename certificates"
