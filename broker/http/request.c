@@ -101,6 +101,10 @@ const struct json_value *web_request_read_json(struct web_request *v)
 	size_t at = 0;
 	enum err e = json_read_data(&v->ask->mem, text, JSON_VALUES_MAX, &body, &at);
 
+	if (!str_null(v->ask->request.transfer_encoding)) {
+		http_say(v->ask, 400, "A chunked body is not read: send it with a Content-Length.");
+		return NULL;
+	}
 	if (!e && body->kind == JSON_OBJECT)
 		return body;
 	if (e == ERR_LIMIT)

@@ -32,11 +32,12 @@ static bool take_header(struct str line, struct http_request *r)
 	(void)str_cut(&line, ':', &name);
 	if (str_null(line) || name.n == 0 || str_trim(name).n != name.n)
 		return false;
-	to = str_same(name, STR("Host"))             ? &r->host
-	     : str_same(name, STR("Authorization"))  ? &r->authorization
-	     : str_same(name, STR("X-Weir-Action"))  ? &r->intent
-	     : str_same(name, STR("Content-Length")) ? &r->content_length
-						     : NULL;
+	to = str_same(name, STR("Host"))                ? &r->host
+	     : str_same(name, STR("Authorization"))     ? &r->authorization
+	     : str_same(name, STR("X-Weir-Action"))     ? &r->intent
+	     : str_same(name, STR("Content-Length"))    ? &r->content_length
+	     : str_same(name, STR("Transfer-Encoding")) ? &r->transfer_encoding
+							: NULL;
 	if (to && !str_null(*to))
 		return false;
 	if (to)

@@ -13,7 +13,7 @@ struct http_request {
 	struct str path, query; /* as they came, "/v1/events" and "count=10" */
 	/* Null where the header is missing.  host has neither port nor brackets; intent is
 	 * X-Weir-Action, which no page of another site can make a browser send. */
-	struct str host, authorization, intent, content_length;
+	struct str host, authorization, intent, content_length, transfer_encoding;
 	size_t content_bytes; /* of the body */
 	struct str rest;      /* what follows the head */
 };

@@ -150,6 +150,8 @@ def topics_are_created_written_and_counted():
                                           ({"topic": "u"}, {"config": []}, 400, "configs"),
                                           ({"topic": "u"}, {"configs": [{"key": "nonsense", "value": "1"}]}, 409, "nonsense")):
             expect_response(act(c, "create-topic", body, **query), code, phrase)
+        chunked = {"X-Weir-Action": "1", "Transfer-Encoding": "chunked"}
+        expect_eq(get(c, 1, "/v1/actions/create-topic?topic=u", method="POST", headers=chunked)[0], 400, "a body that is not read")
         java, chosen = producer(c, partitioner="murmur2"), {}
         for key in ["käse-und-brötchen"[:i] for i in range(16)]:
             java.produce("t", "x", key=key, on_delivery=lambda _, m, key=key: chosen.update({key: m.partition()}))
