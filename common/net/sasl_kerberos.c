@@ -38,8 +38,7 @@ static const char *suggest_remedy(krb5_error_code code)
 	case KRB5KRB_AP_ERR_BADKEYVER:
 	case KRB5_KT_KVNONOTFOUND:
 		return "the key version differs: add the new key to the broker's keytab, and keep "
-		       "the "
-		       "old one until its tickets expire";
+		       "the old one until its tickets expire";
 	case KRB5KRB_AP_ERR_NOT_US:
 	case KRB5KRB_AP_WRONG_PRINC:
 	case KRB5KDC_ERR_S_PRINCIPAL_UNKNOWN:

@@ -104,8 +104,7 @@ static const char *parse_kerberos(const struct str values[OPTIONS], struct arena
 	if (o->user.n == 0 || values[KEYTAB].n == 0 ||
 	    !base64_read(mem, values[KEYTAB], &o->keytab) || o->keytab.n == 0)
 		return "a mirror cannot use a ticket cache: sasl.jaas.config needs useKeyTab=true, "
-		       "a "
-		       "keyTab and a principal";
+		       "a keyTab and a principal";
 	return o->service.n > 0 ? NULL : "GSSAPI needs sasl.kerberos.service.name";
 }
 

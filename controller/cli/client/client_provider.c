@@ -90,8 +90,7 @@ static const char *read_oauth(struct cli *cli, const struct jaas *j, struct oaut
 	out->extensions = read_extensions(cli, j);
 	if (out->url.n == 0 || out->client_id.n == 0 || out->secret.n == 0)
 		return "OAUTHBEARER needs sasl.oauthbearer.token.endpoint.url, and a clientId and "
-		       "a "
-		       "clientSecret in sasl.jaas.config";
+		       "a clientSecret in sasl.jaas.config";
 	return read_truststore(cli, j, &out->trusted);
 }
 
