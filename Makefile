@@ -383,7 +383,7 @@ asan ubsan tsan: ## unit, wire and story under that sanitizer
 	@$(MAKE) BUILD=$@ unit wire story
 
 perf: all tools ## weir bench against the machine's own floor
-	BUILD=$(abspath $(B)) tests/perf/run.py
+	BUILD=$(abspath $(B)) tests/perf/run.py $(ARGS)
 perf-released: all tools ## the same load by turns with the released version
 	BUILD=$(abspath $(B)) tests/perf/run.py --beside released flat one
 perf-sustained: all tools ## 10 GB beside the last release and Apache Kafka; memory after a burst; a clean stop

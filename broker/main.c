@@ -21,6 +21,7 @@
 #include "common/env/files_watched.h"
 #include "common/env/options_file.h"
 #include "common/env/owner_check.h"
+#include "common/net/audit_writer.h"
 #include "common/net/download.h"
 #include "common/net/log_writer.h"
 #include "common/net/loop.h"
@@ -188,9 +189,11 @@ static int run(struct process *p)
 	log_set_name(name);
 	log_writer_start();
 	log_follow(p->boot.conf.dynamic.log_level);
+	audit_writer_start(&p->boot.conf.audit, name);
 	status = set_up(p);
 	if (status == 0)
 		loops_run(p->loops);
+	audit_writer_stop();
 	files_defer_closes(NULL);
 	return p->has_failed ? 1 : status;
 }

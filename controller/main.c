@@ -13,6 +13,7 @@
 #include "common/env/options_file.h"
 #include "common/env/owner_check.h"
 #include "common/meta/config/dynamic_conf.h"
+#include "common/net/audit_writer.h"
 #include "common/net/log_writer.h"
 #include "common/net/loop.h"
 #include "common/net/service.h"
@@ -157,6 +158,7 @@ static int run(struct resolved *r, const struct options *o)
 	log_follow(o->log_level);
 	if ((e = loops_new(&lo, &p.loops)) != ERR_OK)
 		return complain(err_text(e));
+	audit_writer_start(&o->audit, name);
 	e = controller_start(&p.boot, loops_env(p.loops, 0), r, o->cluster_id, why, sizeof(why));
 	if (e == ERR_OK) {
 		p.boot.node->failed = on_failed;
@@ -171,6 +173,7 @@ static int run(struct resolved *r, const struct options *o)
 		(void)complain(why);
 	}
 	controller_free(&p.boot);
+	audit_writer_stop();
 	loops_free(p.loops);
 	if (e == ERR_OK && !p.has_failed)
 		log_info("controller", "stopped", F_I64("node", r->node.id));

@@ -4,6 +4,7 @@
 #include "broker/api/forward.h"
 #include "broker/api/authz_rules.h"
 #include "broker/client/authz.h"
+#include "broker/client/request_audit.h"
 #include "common/base/log.h"
 #include "common/meta/envelope_apis.h"
 #include "common/rpc/rpc.h"
@@ -78,6 +79,8 @@ static struct refusal check_request(struct req *q, const Weir__Envelope *m)
 			 "refused a client of the controller: brokers require authentication",
 			 F_STR("principal", q->caller->who.principal),
 			 F_STR("address", q->caller->who.host));
+		request_audit_record_login(q, STR("Connect"), STR(""),
+					   "brokers require authentication");
 		return (struct refusal){ KERR_CLUSTER_AUTHORIZATION_FAILED,
 					 STR("The brokers require authentication that this "
 					     "connection to the controller lacks: use "
@@ -159,6 +162,7 @@ void envelope_handle(struct shard *s, const Weir__Envelope *m)
 	}
 	q->work = memcpy(ARENA_NEW(q, uint64_t, 1), &m->id, sizeof(m->id));
 	q->release = on_request_done;
+	request_audit_begin(q);
 	if ((authz_applies(q) && !authz_rules_admit(q)) || q->api->handle(q) == API_DONE)
 		req_done(q);
 }

@@ -3,6 +3,7 @@
 
 #include "broker/authn/oauth_check.h"
 #include "broker/authn/core/sasl_server.h"
+#include "broker/client/request_audit.h"
 #include "common/base/log.h"
 #include "kafka/apis.h"
 #include "kafka/sasl_authenticate.h"
@@ -180,6 +181,8 @@ bool authn_admits(struct req *q)
 			 F_STR("address", q->caller->who.host),
 			 F_STR("principal", q->caller->who.principal),
 			 F_Z("api", wire ? wire->name : "unknown"));
+	if (why && !c->authn->has_failed)
+		request_audit_record_login(q, STR("SASL"), STR(""), why);
 	return !why;
 }
 
@@ -256,6 +259,7 @@ static void record_failure(struct req *q, const char *why)
 		 F_STR("mechanism", sasl_name(l->in.mechanism)), F_Z("why", why),
 		 F_STR("client_id", q->head.client_id));
 	metric_add(&q->shard->counts.authn_failures, 1);
+	request_audit_record_login(q, sasl_name(l->in.mechanism), l->in.user, why ? why : "");
 }
 
 /* The client is told nothing that it did not know; the log has who, from where, why. */
@@ -328,6 +332,7 @@ enum api_ret handle_sasl_handshake(struct req *q)
 			 F_STR("mechanism", in->mechanism), F_STR("address", q->caller->who.host),
 			 F_STR("client_id", q->head.client_id),
 			 F_STR("sasl.enabled.mechanisms", l->conf->by[0].mechanisms));
+		request_audit_record_login(q, STR("SASL"), STR(""), "the mechanism is not enabled");
 		out->error_code = KERR_UNSUPPORTED_SASL_MECHANISM;
 		client_turn(q->client, CLIENT_ENDING);
 		return API_DONE;
@@ -375,6 +380,7 @@ static enum api_ret accept_user(struct req *q)
 		return refuse(q, "re-authentication cannot change the connection's user");
 	if (l->in.is_stored && !users_has(q->shard->image->users, l->in.user))
 		return refuse(q, "the user was removed during authentication");
+	request_audit_record_login(q, sasl_name(l->in.mechanism), l->in.user, NULL);
 	c->caller = caller_new(who);
 	c->caller->is_broker = is_peer;
 	c->caller->is_delegated = l->in.scram.is_delegated;

@@ -1,6 +1,7 @@
 /* authz.c - see authz.h. */
 #include "broker/client/authz.h"
 
+#include "broker/client/request_audit.h"
 #include "common/base/log.h"
 #include "kafka/apis.h"
 
@@ -89,9 +90,13 @@ bool authz_authorize(struct req *q, enum acl_op op, enum acl_type type, struct s
 	if (!authz_applies(q))
 		return true;
 	v = authz_decide(q, &ask);
-	if (!v.is_allowed)
-		tell(q, &ask, &v);
-	return v.is_allowed || q->shard->broker->conf->authz_report_only;
+	if (v.is_allowed) {
+		request_audit_note_grant(q, &v);
+		return true;
+	}
+	tell(q, &ask, &v);
+	request_audit_record_denial(q, &ask, &v);
+	return q->shard->broker->conf->authz_report_only;
 }
 
 bool authz_authorize_cluster(struct req *q, enum acl_op op)
@@ -102,9 +107,16 @@ bool authz_authorize_cluster(struct req *q, enum acl_op op)
 bool authz_allows(const struct req *q, enum acl_op op, enum acl_type type, struct str name)
 {
 	struct authz_ask ask = ask_of(q, op, type, name);
+	struct authz_verdict v;
 
-	return !authz_applies(q) || q->shard->broker->conf->authz_report_only ||
-	       authz_decide(q, &ask).is_allowed;
+	if (!authz_applies(q) || q->shard->broker->conf->authz_report_only)
+		return true;
+	v = authz_decide(q, &ask);
+	/* These replace the permissions on the topics, so they decide the request. */
+	if (v.is_allowed && type == ACL_CLUSTER &&
+	    (op == ACL_CREATE || op == ACL_DELETE || op == ACL_ALTER))
+		request_audit_note_grant(q, &v);
+	return v.is_allowed;
 }
 
 struct refusal authz_refusal(struct req *q, enum acl_op op, enum acl_type type, struct str name)

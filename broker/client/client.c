@@ -18,6 +18,7 @@
 #include "broker/client/quota/charge.h"
 #include "broker/client/client_label.h"
 #include "broker/client/client_limits.h"
+#include "broker/client/request_audit.h"
 #include "broker/client/request_meter.h"
 #include "broker/authn/authn.h"
 #include "broker/client/authz.h"
@@ -99,6 +100,7 @@ static void on_up(void *arg, struct conn *conn)
 		return;
 	caller_put(c->caller);
 	c->caller = caller_from(s->env, conn, s->env->peers->tls->peer_name(conn));
+	request_audit_record_tls_login(c, NULL);
 }
 
 void clients_accept(void *arg, struct env *env, struct conn *conn)
@@ -221,7 +223,8 @@ static void on_down(void *arg, struct conn *conn, enum err why)
 	struct client *c = arg;
 
 	(void)conn;
-	(void)why;
+	if (why == ERR_DENIED)
+		request_audit_record_tls_login(c, "the handshake or the certificate was refused");
 	request_meter_end_send(c, true);
 	client_free(c);
 }
@@ -290,6 +293,8 @@ static struct req *req_take(struct clients *a)
 	q->in = q->out = q->work = NULL;
 	q->image = NULL;
 	q->withheld = NULL;
+	q->audit = NULL;
+	q->n_denials = 0;
 	q->hurry = q->release = NULL;
 	return q;
 }
@@ -325,6 +330,7 @@ static void req_free(struct req *q)
 	struct clients *a = q->shard->clients;
 
 	list_remove(&q->node);
+	request_audit_end(q);
 	if (q->release)
 		q->release(q);
 	if (q->client) {
@@ -504,6 +510,7 @@ static void start(struct req *q)
 		q->timing.started_us = env_mono_us(q->shard->env);
 	q->state = REQ_RUNNING;
 	req_new_image(q);
+	request_audit_begin(q);
 	if ((authz_applies(q) && !c->home->table->admit(q)) || q->api->handle(q) == API_DONE)
 		mark_done(q);
 	else

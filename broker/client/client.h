@@ -90,6 +90,11 @@ struct client {
 		uint32_t epochs;
 		bool is_librdkafka, is_watched;
 	} stall;
+	struct { /* request_audit.c */
+		int64_t routine_until_ms;
+		uint32_t group_hash; /* of its last commit without a membership */
+		bool is_member;      /* of a classic group */
+	} audit;
 	struct measured_request unsent; /* its last response, until the kernel has all of it */
 	/* Called once, when the connection is gone, whoever ended it; frees its argument. */
 	void (*farewell)(struct client *, void *arg);

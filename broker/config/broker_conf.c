@@ -304,6 +304,11 @@ static const struct conf_row rows[] = {
 	     "allow every operation on a resource that has no ACL"),
 	BOOL("authorizer.report.only", authz_report_only, "false",
 	     "log the operations that ACLs would deny, but allow them"),
+	AUDIT_CONF_ROWS(AT(audit)),
+	BOOL("audit.log.reads", audit.records_reads, "false",
+	     "also audit fetches and the requests of group members, merged with a count"),
+	BOOL("audit.log.writes", audit.records_writes, "false",
+	     "also audit produce requests and transactions, merged with a count"),
 	{ "delegation.token.secret.key", NULL, CONF_STR, AT(delegation_secret), 0, 0, "", NULL,
 	  false, .is_secret = true,
 	  .doc = "enables delegation tokens; the key must be long, random, and the same on every "

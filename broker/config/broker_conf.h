@@ -6,6 +6,7 @@
  * (topic_conf.h).  Text lives in the conf_store. */
 #pragma once
 #include "broker/config/sasl_conf.h"
+#include "common/audit/conf.h"
 #include "common/base/conf/conf.h"
 #include "common/env/env.h"
 #include "common/env/tls.h"
@@ -99,6 +100,7 @@ struct broker_conf {
 	/* controller link */
 	struct str secret_file;
 	bool secret_required;
+	struct audit_conf audit;
 	int32_t heartbeat_ms, session_timeout_ms, shutdown_timeout_ms;
 	bool isolation_enable;
 	/* derived by broker_conf_finish */

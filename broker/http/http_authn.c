@@ -2,6 +2,7 @@
 #include "broker/http/http_authn.h"
 
 #include "broker/authn/core/sasl_server.h"
+#include "broker/client/request_audit.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/env/address.h"
@@ -92,6 +93,8 @@ static void checked(struct job *job)
 		 F_STR("address", v->q->caller->who.host),
 		 F_Z("why", k->in.why ? k->in.why : SCRAM_WRONG));
 	metric_add(&v->shard->counts.authn_failures, 1);
+	request_audit_record_login(v->q, STR("HTTP"), k->in.user,
+				   k->in.why ? k->in.why : SCRAM_WRONG);
 	v->work = k;
 	v->end = forget;
 	timer_init(&k->refusal, refuse_now, k);

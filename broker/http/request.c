@@ -3,6 +3,7 @@
 
 #include "broker/api/forward.h"
 #include "broker/client/authz.h"
+#include "broker/client/request_audit.h"
 #include "broker/peer/peer_client.h"
 #include "kafka/apis.h"
 
@@ -35,6 +36,7 @@ static void release(struct http_ask *a)
 		v->end(v);
 	LIST_FOR (l, &v->lines, struct line, node)
 		peer_client_free(l->remote);
+	request_audit_end_http(v->q, a->status);
 	req_done(v->q);
 }
 
@@ -49,6 +51,8 @@ struct web_request *web_request_new(struct http_ask *a, struct shard *s)
 	v->q->caller = caller_from(a->env, a->conn, (struct str){ 0 });
 	v->q->wire = &http;
 	v->q->head.client_id = STR("console");
+	request_audit_begin_http(v->q, a->request.path, a->request.query,
+				 a->request.method == HTTP_POST);
 	a->work = v;
 	a->release = release;
 	return v;
@@ -62,6 +66,7 @@ void web_request_is(struct web_request *v, struct str user)
 	v->q->caller = caller_new((struct who){ principal, was->who.host });
 	v->is_known = true;
 	caller_put(was);
+	request_audit_record_login(v->q, STR("HTTP"), user, NULL);
 }
 
 bool web_request_may(struct web_request *v, enum acl_op op, enum acl_type type, struct str name)

@@ -167,6 +167,8 @@ void rpc_call(struct rpc *r, const ProtobufCMessage *m, int64_t timeout_ms, rpc_
 enum err rpc_reply(struct rpc *r, uint64_t id, const ProtobufCMessage *m)
 {
 	ASSERT(id > 0);
+	if (r->owned && r->on->replied)
+		r->on->replied(r->arg, id, m);
 	return send_message(r, RPC_REPLY, id, m);
 }
 

@@ -53,6 +53,8 @@ struct rpc_events {
 	bool (*kafka)(void *arg, struct rpc *, struct str frame);
 	/* The sender of this request is refused for lack of the secret; may be NULL. */
 	void (*denied)(void *arg, const ProtobufCMessage *);
+	/* Sees each message of rpc_reply; may be NULL. */
+	void (*replied)(void *arg, uint64_t id, const ProtobufCMessage *);
 };
 
 /* Never fails at once: a refusal arrives as down.  Calls made before up wait for it. */

@@ -343,6 +343,7 @@ static void begin(struct http_ask *a, int code)
 {
 	struct asks *of = asks_of(a);
 
+	a->status = code;
 	if (!a->conn) {
 		drop(a);
 		return;

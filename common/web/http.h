@@ -19,6 +19,7 @@ struct http_ask {
 	/* release: the answer is made, or the process ends and it will not be; may be NULL. */
 	void *work;
 	void (*release)(struct http_ask *);
+	int status; /* of the response, for release; 0: there is none */
 	/* the port's */
 	enum { HTTP_READING, HTTP_WORKING, HTTP_IN_LINE, HTTP_SENDING } state;
 	bool needs_certificate;

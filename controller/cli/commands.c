@@ -31,6 +31,7 @@
 	X(chaos_commands)                                                                          \
 	X(bench_commands)                                                                          \
 	X(events_commands)                                                                         \
+	X(audit_commands)                                                                          \
 	X(debug_commands)                                                                          \
 	X(profile_commands)                                                                        \
 	X(doctor_commands)                                                                         \

@@ -4,6 +4,7 @@
  * tool (neither).  A connection keeps its role: the state of a second role would end with the
  * first one. */
 #include "common/base/log.h"
+#include "common/audit/audit.h"
 #include "common/base/text.h"
 #include "common/env/tls.h"
 #include "common/meta/mirrors.h"
@@ -14,6 +15,7 @@
 #include "controller/server/kafka_port.h"
 #include "controller/server/link.h"
 #include "controller/server/quorum/quorum_reach.h"
+#include "controller/server/session_audit.h"
 #include "controller/server/suspects.h"
 
 static void session_down(void *arg, struct rpc *, enum err);
@@ -34,6 +36,7 @@ static const struct rpc_events session_events = {
 	.too_large = session_too_large,
 	.kafka = session_kafka,
 	.denied = session_denied,
+	.replied = session_audit_on_reply,
 };
 
 void node_accept(void *arg, struct env *env, struct conn *conn)
@@ -43,6 +46,9 @@ void node_accept(void *arg, struct env *env, struct conn *conn)
 
 	s->node = n;
 	s->conn = conn;
+	list_init(&s->audited);
+	if (audit_is_on())
+		env->peers->name(conn, s->address, sizeof(s->address));
 	if (n->options->migrates_tls)
 		env->peers->tls->allow_plaintext(conn);
 	list_push_back(&n->sessions, &s->in_node);
@@ -57,7 +63,8 @@ static void session_down(void *arg, struct rpc *rpc, enum err why)
 	struct link *l = s->link;
 
 	(void)rpc;
-	(void)why;
+	if (why == ERR_DENIED)
+		session_audit_record_refusal(s);
 	session_end(s, SESSION_GONE);
 	if (l != NULL)
 		link_closed(l);
@@ -77,10 +84,12 @@ static void session_call(void *arg, struct rpc *rpc, uint64_t id, const Protobuf
 
 	if (s->link != NULL)
 		link_contact(s->link);
+	session_audit_begin(s, id, q);
 	if (take == NULL)
 		node_reply_error(rpc, id, KERR_UNSUPPORTED_VERSION,
 				 "this controller does not support the request");
 	else if (q->body_case == WEIR__REQUEST__BODY_DESCRIBE_QUORUM ||
+		 take == session_audit_search ||
 		 ((n->is_active || may_look) && !must_resign && !stale_log_refuses(n, q)))
 		take(s, id, q);
 	else
@@ -157,6 +166,7 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_REMOVE_VOTER:
 	case WEIR__REQUEST__BODY_TRANSFER_LEADER: return quorum_call;
 	case WEIR__REQUEST__BODY_UNREGISTER_CONTROLLER: return unregister_controller;
+	case WEIR__REQUEST__BODY_SEARCH_AUDIT: return session_audit_search;
 	case WEIR__REQUEST__BODY_TRASH:
 	case WEIR__REQUEST__BODY_READ_KNOWN:
 	case WEIR__REQUEST__BODY_DESCRIBE_LAG:

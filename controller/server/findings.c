@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "common/audit/audit.h"
 #include "common/base/arena_pb.h"
 #include "common/env/tls.h"
 #include "common/meta/health/settings.h"
@@ -53,6 +54,7 @@ void controller_check_self(void *node, struct arena *mem, Weir__NodeFindings *al
 	check_certificates(n, mem, all);
 	tls_migration_add_findings(n, mem, all);
 	check_first_user(n, mem, all);
+	audit_add_findings(mem, all);
 	quorum_check_disk(n->quorum, mem, all);
 	if (!n->is_active && quorum_is_current(n->quorum))
 		intent_check_self(n, mem, all);

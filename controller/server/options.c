@@ -85,6 +85,7 @@ static const struct conf_row own[] = {
 	       .check = log_levels_check),
 	STRING("cluster.id", NULL, cluster_id, "",
 	       "Id of the cluster; if not set, one is generated at the first start."),
+	AUDIT_CONF_ROWS(AT(audit)),
 	STRING("cluster.secret.file", NULL, secret_file, "",
 	       "File with the secret by which brokers and controllers authenticate each other, the "
 	       "same on every node.  Without it, any client that connects to a controller may do "

@@ -1,6 +1,7 @@
 /* options.h - the controller's options file: the same server.properties that Kafka's controller
  * reads.  What only brokers act on is accepted and left alone, so one file may serve both. */
 #pragma once
+#include "common/audit/conf.h"
 #include "common/base/conf/conf.h"
 #include "common/env/tls.h"
 #include "controller/server/node.h"
@@ -18,6 +19,7 @@ struct options {
 	bool demotion_enable, migrates_tls;
 	int64_t disk_slow_ms;
 	int32_t num_partitions, replication_factor, min_insync;
+	struct audit_conf audit;
 	struct topic_conf topic;
 	struct tls_conf tls; /* of listeners that say nothing of their own */
 	struct {

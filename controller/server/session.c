@@ -1,12 +1,14 @@
 /* session.c - see session.h. */
 #include "controller/server/kafka_port.h"
 #include "controller/server/link.h"
+#include "controller/server/session_audit.h"
 
 void session_end(struct session *s, enum session_end how)
 {
 	struct visitor *visitor = s->visitor;
 	struct node *n = s->node;
 
+	session_audit_end(s);
 	kafka_port_end(s);
 	if (s->link != NULL)
 		link_unbind(s->link);

@@ -19,6 +19,8 @@ struct session {                                 /* a connection */
 	bool handles_envelopes;                  /* it is a broker that does */
 	struct link *link;                       /* of the broker that registered on it, or NULL */
 	struct visitor *visitor;                 /* of the controller that said hello, or NULL */
+	struct list audited;                     /* the calls in flight of session_audit.h */
+	char address[80];                        /* of the peer, with its port */
 	int64_t looked_end, looked_us;           /* the state that was read last; 0: none was */
 };
 

@@ -18,6 +18,7 @@ from concurrent import futures
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import command_table as table
+from lib.audit import enable_audit
 from lib.cluster import NEVER_FENCED, PATIENCE, TESTS, WEIR, Failed, expect, expect_eq, main, test, wait_for
 from lib.msg import Line
 from lib.proxied import ProxiedCluster
@@ -281,7 +282,7 @@ class SilentBrokerRunner(Runner):
 def start_clusters(conf=None, **more):
     """The cluster under test, and the source of its mirrors."""
     conf = conf or {}
-    with ProxiedCluster(3, {**CONF, **conf}, CONTROLLER_CONF, controllers=3, **more) as c, \
+    with enable_audit(ProxiedCluster(3, {**CONF, **conf}, CONTROLLER_CONF, controllers=3, **more)) as c, \
          ProxiedCluster(1, {"num.network.threads": 1, "offsets.topic.num.partitions": 1, **conf}, NEVER_FENCED, **more) as source:
         table.prepare(c, source)
         yield c, source

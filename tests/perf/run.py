@@ -26,6 +26,7 @@ import time
 from dataclasses import replace
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
+from lib.audit import DATA, enable_audit
 from lib.cluster import BUILD, Cluster, Failed, wait_for
 from weir_bench import ONE_IN_FLIGHT, Load
 
@@ -234,6 +235,18 @@ def costs(rounds, players):
                    f"{share(runs, first, 'server_ns'):.2f} times the first")
 
 
+def compare_audit(_, rounds):
+    """A second cluster without an audit log shows the noise."""
+    with Cluster() as off, Cluster() as again, enable_audit(Cluster()) as on, enable_audit(Cluster(conf=DATA)) as data:
+        setups = {"off": off, "off again": again, "on": on, "with reads and writes": data}
+        for what, how in {"64 KiB batches": Load(), "1 KiB, one in flight": ONE_IN_FLIGHT}.items():
+            turn = replace(how, seconds=1.5, warmup=0.3)
+            got = take_turns(rounds, {name: functools.partial(weir_turn, c, turn) for name, c in setups.items()})
+            for name, runs in got.items():
+                line(f"{what}: audit {name}", "; ".join(f"{key} {middle(runs, key, 2)}, {100 * share(runs, got['off'], key) - 100:+.1f} %"
+                                                        for key in ("mb_s", "server_ns")))
+
+
 def by_connections(clusters, rounds):
     costs(rounds, {f"64 KiB batches, connections x 5: {n:,}":
                    lambda n=n: weir_turn(clusters["Weir"], Load(connections=n, partitions=min(n, 6), seconds=1.5, warmup=0.5))
@@ -284,7 +297,7 @@ def other_version(where):
 
 
 PARTS = {"flat": flat_out, "one": one_in_flight, "disk": on_disk, "waits": compare_waits, "rest": one_by_one,
-         "connections": by_connections, "partitions": by_partitions}
+         "connections": by_connections, "partitions": by_partitions, "audit": compare_audit}
 
 
 def main():

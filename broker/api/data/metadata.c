@@ -6,6 +6,7 @@
 #include "broker/client/quota/charge.h"
 #include "broker/api/data/metadata_hold.h"
 #include "broker/client/authz.h"
+#include "broker/client/request_audit.h"
 #include "broker/shard/base/ctl.h"
 #include "common/meta/replica_dirs.h"
 #include "common/meta/topic_names.h"
@@ -265,6 +266,7 @@ static bool create_missing(struct req *q)
 	ctl->arena = &q->arena;
 	ctl->done = created;
 	ctl->arg = q;
+	request_audit_begin_creation(q, ctl->request);
 	ctl_ask(q->shard, ctl);
 	return true;
 }
@@ -275,6 +277,7 @@ static void created(struct ctl_call *ctl)
 {
 	struct req *q = ctl->arg;
 
+	request_audit_end_creation(q, ctl->response);
 	req_new_image(q);
 	fill(q);
 	req_done(q);

@@ -3,6 +3,7 @@
 
 #include "broker/client/client.h"
 #include "broker/client/authz.h"
+#include "common/audit/audit.h"
 #include "kafka/apis.h"
 
 #define REPLY_BYTES_MAX ((size_t)64 << 20) /* of memory; a list of groups may repeat one */
@@ -30,6 +31,7 @@ struct group_request *group_request_new(struct req *q, int32_t n,
 		.client_id = str_null(q->head.client_id) ? STR("") : q->head.client_id,
 		.client_host = host_of(q),
 		.principal = authz_applies(q) ? q->caller->who.principal : STR(""),
+		.audit = q->audit && q->audit->category == AUDIT_ADMIN ? q->audit : NULL,
 		.done = answered,
 		.arg = g
 	};

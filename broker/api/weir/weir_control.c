@@ -9,8 +9,10 @@
 #include "broker/api/weir/known_metadata.h"
 #include "broker/api/weir/lag.h"
 #include "broker/api/security/quotas.h"
+#include "broker/api/weir/weir_audit.h"
 #include "broker/api/weir/weir_trash.h"
 #include "broker/client/quota/charge.h"
+#include "broker/client/request_audit.h"
 #include "common/base/uuid_pb.h"
 #include "common/rpc/pb_text.h"
 #include "kafka/weir_control.h"
@@ -37,6 +39,7 @@ enum api_ret handle_weir_control(struct req *q)
 				    in->payload.n))
 		return refuse(q, KERR_INVALID_REQUEST,
 			      STR("The payload is not a packed Request of Weir's control plane."));
+	request_audit_begin_control(q, m);
 	if (!q->image && !is_look(m) && m->body_case != WEIR__REQUEST__BODY_READ_KNOWN)
 		return refuse(q, KERR_BROKER_NOT_AVAILABLE,
 			      STR("This broker has no metadata: see `weir cluster health`."));
@@ -54,6 +57,8 @@ enum api_ret handle_weir_control(struct req *q)
 		return quotas_describe_usage(q);
 	if (m->body_case == WEIR__REQUEST__BODY_TRASH)
 		return weir_trash_serve(q, m->trash);
+	if (m->body_case == WEIR__REQUEST__BODY_SEARCH_AUDIT)
+		return weir_audit_search(q, m);
 	if (!is_for_tools(m))
 		return refuse(q, KERR_INVALID_REQUEST,
 			      STR("This broker does not know the request, or only a broker may "

@@ -7,6 +7,7 @@
 #include "broker/core/group/offsets_rekey.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
+#include "common/audit/audit.h"
 #include "kafka/offset_commit.h"
 #include "kafka/offset_delete.h"
 #include "kafka/offset_fetch.h"
@@ -36,6 +37,21 @@ static const struct image_topic *topic_of(const struct coord *c, const struct co
 
 /* ---- OffsetCommit ---------------------------------------------------------------------------- */
 
+static void audit_commit(struct coord *c, struct coord_request *a, const struct image_topic *t,
+			 const struct offset_commit_request_partition *p, const int16_t *error)
+{
+	struct offset_entry lowered;
+	const struct offset_entry *old = offsets_find_position(&coord_group(c, a->group)->offsets,
+							       t, p->partition_index, &lowered);
+
+	audit_add_offset(a->audit, (struct audit_offset){ .topic = t->name,
+							  .topic_id = t->id,
+							  .partition = p->partition_index,
+							  .from = old ? old->offset : -1,
+							  .to = p->committed_offset,
+							  .error = error });
+}
+
 static void take_topic(struct coord *c, struct coord_request *a, struct coord_change *change,
 		       int32_t i)
 {
@@ -55,6 +71,8 @@ static void take_topic(struct coord *c, struct coord_request *a, struct coord_ch
 		out->partitions[j].error_code = (int16_t)e;
 		if (e != KERR_NONE)
 			continue;
+		if (a->audit)
+			audit_commit(c, a, known, p, &out->partitions[j].error_code);
 		coord_change_commit(
 			change, known, name, p->partition_index,
 			&(struct offset_entry){

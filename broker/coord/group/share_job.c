@@ -9,6 +9,7 @@
 #include "broker/coord/share/state_client.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
+#include "common/audit/audit.h"
 #include "common/base/log.h"
 
 struct item {
@@ -302,6 +303,14 @@ static void choose_state_epoch(struct coord_share_job *job)
 			item->is_kept = true;
 			continue;
 		}
+		if (job->kind == SHARE_JOB_RESET && job->request && job->request->audit)
+			audit_add_offset(job->request->audit,
+					 (struct audit_offset){ .topic = t->name,
+								.topic_id = t->id,
+								.partition = item->op.partition,
+								.from = item->op.start_offset,
+								.to = item->start_offset,
+								.error = item->error_code });
 		share_group_request_state(get_core(job), t, item->op.partition);
 		item->is_kept = job->kind == SHARE_JOB_INITIALIZE && has_progress(item);
 		if (!item->is_kept)

@@ -472,6 +472,11 @@ const struct kafka_option kafka_broker_options[] = {
 	/* Weir's own, and the two that Kafka's authorizer defines */
 	BROKER("admin.listeners", ""),
 	BROKER("allow.everyone.if.no.acl.found", ""),
+	BROKER("audit.log.dir", ""),
+	BROKER("audit.log.file.bytes", ""),
+	BROKER("audit.log.files", ""),
+	BROKER("audit.log.reads", ""),
+	BROKER("audit.log.writes", ""),
 	BROKER("authorizer.report.only", ""),
 	CONTROLLER("broker.disconnect.grace.ms", ""),
 	BROKER("broker.isolation.enable", ""),

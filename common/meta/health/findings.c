@@ -23,6 +23,7 @@ const struct node_check_info node_checks[NODE_CHECKS] = {
 	[CHECK_TOKEN_KEYS] = { "token keys", NULL, NULL },
 	[CHECK_MIRRORS] = { "mirrors", NULL, "mirror list" },
 	[CHECK_DEAD_LETTERS] = { "dead letters", NULL, NULL },
+	[CHECK_AUDIT] = { "audit log", NULL, "audit --category gap" },
 	[CHECK_BALANCE] = { "balance", NULL, "balancer plan" },
 	[CHECK_GROUPS] = { "groups", "none is known to be stuck", "groups lag" },
 	[CHECK_OFFSETS] = { "committed offsets", "none is about to expire", NULL },

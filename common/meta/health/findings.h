@@ -28,6 +28,7 @@ enum node_check {
 	CHECK_TOKEN_KEYS,
 	CHECK_MIRRORS,
 	CHECK_DEAD_LETTERS,
+	CHECK_AUDIT,
 	CHECK_BALANCE,
 	CHECK_GROUPS, /* from here on: BrokerCondition.client_findings */
 	CHECK_OFFSETS,

@@ -58,6 +58,17 @@ bool time_read_amount_or_seconds(const char *text, int64_t *out_ms)
 	return read_amount(text, "s", out_ms);
 }
 
+bool time_read_flag(struct cli *cli, const char *name, int64_t *ms)
+{
+	const char *text = cli_flag(cli, name);
+
+	return !text || time_read(text, ms) ||
+	       cli_fail(cli, CLI_USAGE,
+			"--%s %s: give a time such as 2026-03-01T03:12 (UTC), "
+			"or an age such as 2h",
+			name, text) == CLI_OK;
+}
+
 bool cli_age(struct cli *cli, const char *name, int64_t fallback_ms, int64_t *out_ms)
 {
 	const char *text = cli_flag(cli, name);

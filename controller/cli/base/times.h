@@ -6,6 +6,8 @@
  * zone such as "+01:00"; "90s", "15m", "2h", "1d", "PT2H": so long ago; "now"; "@" and the number
  * of time_read_ms.  Milliseconds of the wall clock; false: it is none of them. */
 must_check bool time_read(const char *text, int64_t *out_ms);
+/* The same for a flag; if it is absent, *ms stays.  False: a sentence was printed. */
+must_check bool time_read_flag(struct cli *, const char *name, int64_t *ms);
 /* Ten digits are a time of today in seconds, and early 1970 in milliseconds. */
 bool time_looks_like_seconds(int64_t n);
 /* Parses milliseconds since 1970.  Refuses a number that looks like seconds, unless zero-padded. */

@@ -253,6 +253,7 @@ const struct cmd groups_commands[] = {
 		       "an offset, a UTC time, or an age such as 2h" },
 		     { "shift", 0, "N", "move by N records; a negative N moves back" },
 		     { "file", 0, "FILE", "offsets from weir groups export, or Kafka's CSV" },
+		     { "undo", 0, "EVENT", "the offsets before this reset; see weir audit" },
 		     { "share", 0, NULL, "create a missing group as a share group" },
 		     FLAG_DRY_RUN,
 		     FLAG_YES } },

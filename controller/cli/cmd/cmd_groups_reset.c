@@ -6,6 +6,7 @@
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/model/groups/offset_file.h"
 #include "controller/cli/model/groups/offset_plan.h"
+#include "controller/cli/model/groups/offset_undo.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
 
@@ -14,13 +15,16 @@
 static int read_where(struct cli *cli, struct offset_aim *r)
 {
 	const char *to = cli_flag(cli, "to"), *shift = cli_flag(cli, "shift"),
-		   *file = cli_flag(cli, "file");
+		   *file = cli_flag(cli, "file"), *undo = cli_flag(cli, "undo");
 
-	if (!!to + !!shift + !!file != 1)
+	if (!!to + !!shift + !!file + !!undo != 1)
 		return cli_fail(cli, CLI_USAGE,
 				"name the new offsets with exactly one of: --to earliest, latest, "
-				"an OFFSET or a time; --shift N; --file FILE");
-	if (file)
+				"an OFFSET or a time; --shift N; --file FILE; --undo EVENT");
+	if (undo && cli->n_args > 1)
+		return cli_fail(cli, CLI_USAGE, "the event names the partitions: omit %s",
+				cli->args[1]);
+	if (file || undo)
 		return CLI_OK;
 	*r = (struct offset_aim){ .where = BY_SHIFT };
 	if (shift)
@@ -52,6 +56,8 @@ static int fill(struct cli *cli, const struct view *v, const struct offset_aim *
 	int code;
 
 	*plan = (struct offset_plan){ 0 };
+	if (cli_flag(cli, "undo"))
+		return offset_undo_plan(cli, v, g, cli_flag(cli, "undo"), plan);
 	if (path) {
 		if ((code = offset_file_read(cli, path, &file)))
 			return code;
@@ -96,7 +102,8 @@ static int reset(struct cli *cli, const struct view *v, const struct offset_aim 
 	if (is_dry)
 		return offset_plan_print(cli, &plan, "would be set");
 	if ((code = confirm(cli, "reset the offsets of group", g.id, NULL)) ||
-	    (code = offset_plan_commit(cli, &g, &plan)))
+	    (code = offset_plan_commit(cli, &g, &plan)) ||
+	    (code = offset_undo_remove(cli, &g, &plan)))
 		return code;
 	return offset_plan_print(cli, &plan, "set");
 }

@@ -20,17 +20,6 @@ struct slow_row {
 	int64_t total_us;
 };
 
-static bool read_time_flag(struct cli *cli, const char *name, int64_t *ms)
-{
-	const char *text = cli_flag(cli, name);
-
-	return !text || time_read(text, ms) ||
-	       cli_fail(cli, CLI_USAGE,
-			"--%s %s: give a time such as 2026-03-01T03:12 (UTC), "
-			"or an age such as 2h",
-			name, text) == CLI_OK;
-}
-
 static int read_filters(struct cli *cli, struct weir_slow_requests_request *in)
 {
 	int64_t limit, around_ms = 0;
@@ -40,9 +29,9 @@ static int read_filters(struct cli *cli, struct weir_slow_requests_request *in)
 						   .client_id =
 							   str_of(cli_flag(cli, "client-id")) };
 	if (!cli_number(cli, "limit", DEFAULT_LIMIT, &limit) ||
-	    !read_time_flag(cli, "around", &around_ms) ||
-	    !read_time_flag(cli, "since", &in->since_ms) ||
-	    !read_time_flag(cli, "until", &in->until_ms))
+	    !time_read_flag(cli, "around", &around_ms) ||
+	    !time_read_flag(cli, "since", &in->since_ms) ||
+	    !time_read_flag(cli, "until", &in->until_ms))
 		return CLI_USAGE;
 	in->limit = (int32_t)i64_min(limit, INT32_MAX);
 	if (cli_flag(cli, "around")) {

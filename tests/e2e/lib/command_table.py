@@ -208,6 +208,7 @@ INDEPENDENT = [
     Row("clients list", "probe-1", "probe-2"),
     Row("clients metrics", "probe.gauge1", "probe.gauge2"),
     Row("requests slow --limit 1000", r"\dZ 1 [A-Z]", r"\dZ 2 [A-Z]"),
+    Row("audit --action Start", "broker-1:1 ", "broker-2:1 ", "controller-103:1 "),
     Row("quotas list", "alice"),
     Row("quotas set --user bob produce=20MB/s", effect=("quotas list", "bob")),
     Row("users list", "alice"),

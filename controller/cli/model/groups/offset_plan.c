@@ -243,7 +243,7 @@ int offset_plan_commit(struct cli *cli, const struct group_look *g, struct offse
 
 bool offset_step_cells(struct out *o, const struct offset_step *s, const char *done)
 {
-	bool is_bad = s->to < 0 || s->code;
+	bool is_unknown = s->to < 0 && !s->is_removal, is_bad = is_unknown || s->code;
 
 	out_str(o, s->at.topic->name);
 	out_i64(o, s->at.number);
@@ -251,7 +251,7 @@ bool offset_step_cells(struct out *o, const struct offset_step *s, const char *d
 	s->to < 0 ? out_none(o) : out_i64(o, s->to);
 	s->to < 0 ? out_none(o) : out_i64(o, s->at.end - s->to);
 	o->color = is_bad ? OUT_RED : OUT_PLAIN;
-	out_z(o, s->to < 0                           ? "nothing to go by"
+	out_z(o, is_unknown                          ? "nothing to go by"
 		 : s->code == KERR_UNKNOWN_MEMBER_ID ? "a member has joined: stop it first"
 		 : is_bad                            ? "failed"
 						     : done);

@@ -8,6 +8,7 @@ struct offset_step {
 	int64_t to;          /* -1: cannot be told */
 	struct str metadata; /* to store with it; null: none */
 	int code;            /* Kafka's */
+	bool is_removal;     /* of an undo: the partition is to have no offset; `to` is -1 */
 };
 struct offset_plan {
 	struct offset_step *v;
