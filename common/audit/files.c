@@ -208,7 +208,7 @@ static int rotate_files(struct audit_files *f)
 
 	if (!error)
 		error = list_files(f->dir, f->node, &l);
-	for (int32_t i = f->n_files; i < l.n && !error; i++)
+	for (int32_t i = f->n_files; l.first_seqs && i < l.n && !error; i++)
 		(void)unlink(format_path(path, f->dir, f->node, l.first_seqs[i]));
 	mem_free(l.first_seqs);
 	dir = open(f->dir, O_RDONLY | O_CLOEXEC);
