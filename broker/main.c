@@ -14,6 +14,7 @@
 #include "broker/ready_line.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/shard_image.h"
+#include "common/audit/files.h"
 #include "common/base/log_level.h"
 #include "common/base/redact.h"
 #include "common/base/text.h"
@@ -165,6 +166,7 @@ static int check_files(void *process)
 	char why[1024] = "the event loops cannot be set up";
 	struct env *env;
 
+	audit_files_warn_if_unusable(&p->boot.conf.audit);
 	if (!loops_new(&o, &p->loops)) {
 		env = loops_env(p->loops, 0);
 		if (!boot_check(&p->boot, &env, 1, why, sizeof(why)))

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "common/audit/files.h"
 #include "common/base/log_level.h"
 #include "common/base/text.h"
 #include "common/env/files_posix.h"
@@ -76,6 +77,8 @@ int main(int argc, char **argv)
 	if (code >= 0)
 		return code;
 	code = load_options(&a, &mem, &o, &r);
+	if (code == 0 && a.mode == SERVER_CHECK_CONFIG)
+		audit_files_warn_if_unusable(&o.audit);
 	if (code == 0 && a.mode == SERVER_PRINT_CONFIG)
 		options_print(&o);
 	else if (code == 0 && a.mode == SERVER_CHECK_CONFIG)

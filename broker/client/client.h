@@ -19,19 +19,19 @@ struct clients {
 	const struct api_table *table;
 	struct list all;
 	struct timer idle_timer;
-	struct timer stall_timer; /* stalled_producers.h */
-	uint32_t stall_epochs;    /* at its last sweep */
-	struct list paused; /* clients that wait for request bytes of the shard */
-	struct list paused_heavy; /* the same, of clients that write faster than a disk */
+	struct timer stall_timer;   /* stalled_producers.h */
+	uint32_t stall_epochs;      /* at its last sweep */
+	struct list paused;         /* clients that wait for request bytes of the shard */
+	struct list paused_heavy;   /* the same, of clients that write faster than a disk */
 	struct list authenticating; /* struct authn, oldest first */
 	int32_t n_authenticating;
-	struct list own;    /* requests of nobody: req_own */
+	struct list own; /* requests of nobody: req_own */
 	struct list free_reqs;
 	int32_t n_free;
 	struct strmap usages; /* who uses how much: charge.h */
 	int64_t charged_us;   /* until then the thread's time has been charged */
-	int64_t bytes;      /* of request frames in flight */
-	struct timer drain; /* clients_drain is under way */
+	int64_t bytes;        /* of request frames in flight */
+	struct timer drain;   /* clients_drain is under way */
 	int64_t drain_from_ms;
 	void (*drained)(void *arg);
 	void *drained_arg;
@@ -49,7 +49,7 @@ struct measured_request { /* request_meter.h */
 };
 /* From one to the next in this order, but a client that has moved is at home again. */
 enum client_state {
-	CLIENT_NEW,    /* has greeted at most: metadata_hold.h */
+	CLIENT_NEW, /* has greeted at most: metadata_hold.h */
 	CLIENT_AT_HOME,
 	CLIENT_MOVING, /* starts nothing more; goes to `move_to` when nothing is in flight */
 	CLIENT_ENDING, /* is read no more, and closed when every request is answered */
@@ -60,32 +60,32 @@ struct client {
 	struct list node, paused;
 	struct client_ip *ip; /* client_limits.h; NULL: not counted */
 	struct caller *caller;
-	struct authn *authn; /* NULL: the listener does not use SASL */
+	struct authn *authn;        /* NULL: the listener does not use SASL */
 	struct client_label *label; /* NULL: no request has started yet */
 	int64_t connected_ms;
 	int32_t port; /* of its end of the connection */
 	struct clients *home;
 	struct conn *conn;
-	int32_t listener;  /* index in broker_conf.listener */
-	int64_t heard_ms;  /* its last frame */
+	int32_t listener;             /* index in broker_conf.listener */
+	int64_t heard_ms;             /* its last frame */
 	struct list started, waiting; /* struct req, oldest first */
 	int64_t bytes;
 	int64_t reserved_bytes; /* of the frame that is arriving; counted in home->bytes */
 	int64_t heavy_until_ms; /* it writes faster than a disk; 0: it never did */
 	bool is_pumping, is_paused;
-	bool awaits_memory; /* for a large frame */
-	bool is_clogged;       /* too much output unsent */
-	struct usage *usage;   /* charge.h; NULL: of nobody yet */
-	struct timer throttle; /* a quota is used up: until then it is not read */
+	bool awaits_memory;         /* for a large frame */
+	bool is_clogged;            /* too much output unsent */
+	struct usage *usage;        /* charge.h; NULL: of nobody yet */
+	struct timer throttle;      /* a quota is used up: until then it is not read */
 	int64_t throttled_until_ms; /* 0: it is not held back */
 	int64_t counted_until_ms;   /* that it is, in numbers */
-	struct shard *owner;   /* of the partitions in its last requests, when there is one */
-	int32_t n_owned;       /* requests in a row that were all for `owner` */
-	struct shard *move_to; /* while MOVING */
-	int32_t fetch_session_id;             /* the last that it used; 0: none */
+	struct shard *owner;        /* of the partitions in its last requests, when there is one */
+	int32_t n_owned;            /* requests in a row that were all for `owner` */
+	struct shard *move_to;      /* while MOVING */
+	int32_t fetch_session_id;   /* the last that it used; 0: none */
 	struct fetch_session *moving_session; /* that session, between two shards */
 	struct list *share_sessions; /* those that it opened (api/share/sessions.h), or NULL */
-	struct { /* stalled_producers.h */
+	struct {                     /* stalled_producers.h */
 		int64_t since_ms;
 		uint32_t epochs;
 		bool is_librdkafka, is_watched;
@@ -93,6 +93,7 @@ struct client {
 	struct { /* request_audit.c */
 		int64_t routine_until_ms;
 		uint32_t group_hash; /* of its last commit without a membership */
+		int32_t n_repeats;   /* of such commits for that group */
 		bool is_member;      /* of a classic group */
 	} audit;
 	struct measured_request unsent; /* its last response, until the kernel has all of it */

@@ -17,6 +17,7 @@
 #define DENIALS_MAX 100 /* of one request; further ones are only counted */
 #define ACLS_MAX 100
 #define ROUTINE_COMMIT_MS 60000
+#define ROUTINE_AFTER_COMMITS 20 /* a script may reset a group several times */
 
 /* ---- which requests are recorded ------------------------------------------------------------- */
 
@@ -249,7 +250,9 @@ static bool is_repeated_commit(const struct req *q)
 
 	c->audit.group_hash = hash;
 	c->audit.routine_until_ms = c->heard_ms + ROUTINE_COMMIT_MS;
-	return is_repeated;
+	c->audit.n_repeats =
+		is_repeated ? i32_min(c->audit.n_repeats + 1, ROUTINE_AFTER_COMMITS) : 0;
+	return c->audit.n_repeats == ROUTINE_AFTER_COMMITS;
 }
 
 static void end_commit(const struct req *q, struct audit_event *e)

@@ -70,6 +70,8 @@ void audit_add_result(struct audit_event *e, struct str name, int32_t code)
 
 	if (code == KERR_NONE || code == KERR_ELECTION_NOT_NEEDED) {
 		e->n_succeeded++;
+		if (name.n > 0 && e->category == AUDIT_ADMIN)
+			audit_add_text(e, &e->succeeded, name);
 		return;
 	}
 	e->n_denied += is_denial(code);
@@ -169,6 +171,8 @@ void audit_record(const struct audit_event *e)
 	put_text(&j, "via", str_of(e->via));
 	put_text(&j, "client_id", e->client_id);
 	put_text(&j, "operation", str_of(e->operation));
+	if (e->errors.n > 0) /* first, so that names which failed cannot displace these */
+		is_whole &= put_texts(&j, "succeeded", &e->succeeded, max);
 	is_whole &= put_texts(&j, "resources", &e->resources, max);
 	is_whole &= put_texts(&j, "acls", &e->acls, max);
 	is_whole &= put_texts(&j, "errors", &e->errors, max);

@@ -36,7 +36,7 @@ struct audit_event {
 	struct who who;
 	struct str client_id;
 	const char *operation; /* of a denial */
-	struct audit_texts resources, acls, errors;
+	struct audit_texts resources, acls, errors, succeeded;
 	struct str request; /* JSON, or null */
 	struct audit_offset *offsets, *last_offset;
 	/* These decide the outcome. */

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -13,6 +14,7 @@
 
 #include "common/audit/audit.h"
 #include "common/audit/line.h"
+#include "common/base/log.h"
 #include "common/base/text.h"
 
 #define SEQ_DIGITS 20
@@ -137,6 +139,18 @@ int audit_files_visit(const char *dir, const char *node, int64_t before_seq, int
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
+
+void audit_files_warn_if_unusable(const struct audit_conf *c)
+{
+	char path[PATH_BYTES];
+
+	(void)snprintf(path, sizeof(path), "%.*s/", (int)c->dir.n, c->dir.at);
+	if (c->dir.n == 0 || access(path, W_OK | X_OK) == 0 ||
+	    (errno == ENOENT && access(dirname(path), W_OK | X_OK) == 0))
+		return;
+	log_warn("conf", "audit.log.dir cannot be written or created, so events would be lost",
+		 F_STR("audit.log.dir", c->dir), F_Z("why", strerror(errno)));
+}
 
 void audit_files_init(struct audit_files *f, const struct audit_conf *c, const char *node)
 {

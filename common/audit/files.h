@@ -15,13 +15,15 @@ struct audit_files {
 	int32_t n_files;
 	int fd; /* -1: closed */
 	int64_t size;
-	int64_t next_seq; /* 0: the files have not been read yet */
+	int64_t next_seq;          /* 0: the files have not been read yet */
 	int64_t n_missing, n_lost; /* events: of the gap that is not recorded yet; of all gaps */
 	int error, gap_error;      /* of the last write; of that gap, where 0 is a full queue */
 	const char *unsized_gap;   /* the action of an unrecorded gap of unknown size; or NULL */
 	int64_t n_gaps;            /* recorded in this run */
 	bool is_dirty;
 };
+/* For --check-config.  Only a warning: a node serves without its audit log. */
+void audit_files_warn_if_unusable(const struct audit_conf *);
 void audit_files_init(struct audit_files *, const struct audit_conf *, const char *node);
 /* Numbers and writes the events.  Those that are lost use up their numbers, and a gap event names
  * them as soon as it can be written, if need be with a later, empty batch. */

@@ -83,10 +83,21 @@ static bool matches_pattern(const struct json_value *v, struct str pattern)
 	return str_eq(v->text, pattern);
 }
 
+/* A change may have affected resources that its event had no space for. */
+static bool may_lack_resources(const struct json_value *event)
+{
+	struct str outcome = audit_line_get_text(event, "outcome");
+
+	return json_member(event, "truncated") && !str_eq(outcome, STR("denied")) &&
+	       !str_eq(outcome, STR("failed"));
+}
+
 static bool matches_filter(const struct json_value *event, const Weir__Config *filter)
 {
 	const struct json_value *v = json_member(event, filter->name);
 
+	if (strcmp(filter->name, "resources") == 0 && may_lack_resources(event))
+		return true;
 	if (v && v->kind != JSON_LIST)
 		return matches_pattern(v, str_of(filter->value));
 	for (v = v ? v->first : NULL; v; v = v->next)

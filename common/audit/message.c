@@ -28,6 +28,8 @@ struct summary {
 	struct writer writer;
 	struct json json;
 	int64_t config_type;    /* of the current resource */
+	int64_t acl_type;       /* of the current ACL's resource */
+	bool is_user_quota;     /* the current quota entity is a user */
 	struct str config_name; /* the last name, which decides whether a value is public */
 };
 struct field {
@@ -43,6 +45,33 @@ static bool is_among(const char *name, const char *words)
 		if (str_eq(word, wanted))
 			return true;
 	return false;
+}
+
+static bool is_in_acl(const struct summary *s, struct field f)
+{
+	return is_among(f.parent, "creations filters create remove") &&
+	       str_has_suffix(s->event->action, STR("Acls"));
+}
+
+/* ACLs and quotas belong to the cluster, but people search for their topics and users. */
+static void add_subject(struct summary *s, struct field f, struct str text)
+{
+	if (is_among(f.parent, "entity")) {
+		if (is_among(f.name, "type entity_type"))
+			s->is_user_quota = str_eq(text, STR("user"));
+		else if (s->is_user_quota)
+			audit_add_resource(s->event, "users/", text);
+	} else if (is_in_acl(s, f)) {
+		if (is_among(f.name, "principal principal_filter") &&
+		    str_skip_prefix(&text, STR("User:")))
+			audit_add_resource(s->event, "users/", text);
+		if (!is_among(f.name, "resource resource_name resource_name_filter"))
+			return;
+		if (s->acl_type == ACL_CLUSTER)
+			audit_add_text(s->event, &s->event->resources, STR("cluster"));
+		else if (s->acl_type >= ACL_TOPIC && s->acl_type <= ACL_USER)
+			audit_add_resource(s->event, acl_kind((enum acl_type)s->acl_type), text);
+	}
 }
 
 static const char *find_resource_kind(const struct summary *s, struct field f)
@@ -87,6 +116,8 @@ static void put_text(struct summary *s, struct field f, struct str text)
 		s->config_name = text;
 	if (kind)
 		audit_add_resource(s->event, kind, text);
+	else
+		add_subject(s, f, text);
 	if (is_among(f.name, "value") && is_among(f.parent, "configs"))
 		text = is_public_config(s->config_name) ? text : STR("(hidden)");
 	else if (!kind && !is_among(f.name, public_texts))
@@ -111,8 +142,9 @@ static void put_number(struct summary *s, struct field f, int64_t n)
 		s->config_type = n;
 	if (str_has_suffix(str_of(f.name), STR("timeout_ms")))
 		return; /* it differs between retries, which could then not be merged */
-	if (is_among(f.parent, "creations filters create remove") &&
-	    str_has_suffix(s->event->action, STR("Acls")))
+	if (is_among(f.name, "resource_type resource_type_filter"))
+		s->acl_type = n;
+	if (is_in_acl(s, f))
 		json_str(&s->json, f.key, str_of(name_acl_code(f.name, (int)n)));
 	else
 		json_i64(&s->json, f.key, n);

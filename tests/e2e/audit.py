@@ -13,7 +13,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import web
 from lib.audit import DATA, POST, make_cluster, read_files, search
-from lib.cluster import expect, expect_eq, is_alive, main, require_tools, test, wait_for
+from lib.cluster import BUILD, expect, expect_eq, is_alive, main, require_tools, test, wait_for
 from lib.msg import Line, call
 from lib.records import consume, number_lines, produce
 from lib.scram import LoggedIn
@@ -66,6 +66,9 @@ def events_name_the_user_the_acl_and_the_outcome():
         expect(sum(counts) == 50 and len(counts) <= 4, f"the counts of equal denials: {counts}")
         expect("\x1b" not in c.weir("audit", "-o", "wide").stdout, "an escape sequence is in the table")
         expect_event(search(c, "--resource", "users/alice"), action="AlterUsers", principal="User:admin", outcome="ok")
+        c.weir("quotas", "set", "--user", "alice", "produce=20MB/s")
+        expect_eq({e["action"] for e in search(c, "--resource", "users/alice")}, {"AlterUsers", "AlterAcls", "AlterQuotas"}, "about alice")
+        expect_event(search(c, "--resource", "ab"), action="AlterAcls")
         expect("-password" not in read_files(c), "a password is in the audit log")
         for node in (1, 101):
             with socket.create_connection(c.nodes[node]["address"].rsplit(":", 1)) as s, contextlib.suppress(ssl.SSLError):
@@ -108,6 +111,28 @@ def a_search_covers_all_nodes_or_fails():
         expect_failure(c, 4, "controller 103", "audit")
 
 
+@test
+def a_search_by_resource_misses_no_change():
+    with make_cluster() as c:
+        c.weir("topics", "create", "victim", "--dry-run")
+        expect("ok (dry run)" in c.weir("audit", "--resource", "victim").stdout, "a dry run looks like a change")
+        c.weir("topics", "create", "victim")
+        call(c, "DeleteTopics", 5, topic_names=[*(f"{i:0240}" for i in range(5000)), "victim"], timeout_ms=60000)
+        expect_eq([e["succeeded"] for e in search(c, "--resource", "victim", "--action", "DeleteTopics")], [["victim"]], "the deletion")
+        expect_failure(c, 2, "write one of topics", "audit", "--resource", "topic/victim")
+
+
+@test
+def check_config_warns_of_an_unusable_directory():
+    with make_cluster() as c:
+        for role, node in (("broker", 1), ("controller", 101)):
+            path = f"{c.nodes[node]['dir']}/{role}.properties"
+            for folder, warns in ((c.audit_dir, False), (f"{c.dir}/new", False), (f"{c.dir}/no/parent", True), (path, True)):
+                done = subprocess.run([f"{BUILD}/weir-{role}", path, "--override", f"audit.log.dir={folder}", "--check-config"],
+                                      capture_output=True, text=True, timeout=120, check=False)
+                expect_eq((done.returncode, "events would be lost" in done.stderr), (0, warns), f"{role} with {folder}: {done.stderr}")
+
+
 def read_offsets(c, group):
     return [row["old"] for row in c.json("groups", "reset-offsets", group, "t", "--to", "0", "--dry-run")["items"]]
 
@@ -141,11 +166,12 @@ def a_reset_can_be_undone():
         expect_eq(read_offsets(c, "s"), [4, 4], "the share group")
 
         with Line(c.brokers[1]["address"]) as line:
-            for offset in (1, 2, 3, 4, 5, 2):
+            for offset in (*range(25), 2):
                 line.ask("OffsetCommit", 8, group_id="own", topics=[{"name": "t", "partitions": [{"committed_offset": offset}]}])
         events = search(c, "--resource", "groups/own")
-        expect_eq([(o["old"], o["new"]) for e in events for o in e.get("offsets", [])], [(-1, 1), (5, 2)], "resets among the commits")
-        expect_eq(sum(e["count"] for e in events), 6, "commits")
+        expect_eq([(o["old"], o["new"]) for e in events for o in e.get("offsets", [])], [*((n - 1, n) for n in range(20)), (24, 2)],
+                  "resets among the commits")
+        expect_eq(sum(e["count"] for e in events), 26, "commits")
         expect_eq(search(c, "--category", "write"), [], "writes, by default")
 
         c.weir("topics", "create", "other")

@@ -16,7 +16,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 	query.since_ms = audit_line_get_seq(line);
 	event = audit_line_parse(&mem, line);
 	if (event && audit_line_is_in_period(event, &query) && audit_line_matches(event, &query))
-		ASSERT(audit_line_get_first(event, key) || audit_line_get_text(event, key).n > 0);
+		ASSERT(audit_line_get_first(event, key) || audit_line_get_text(event, key).n > 0 ||
+		       json_member(event, "truncated"));
 	arena_fini(&mem);
 	return 0;
 }

@@ -11,6 +11,7 @@
 #define DEFAULT_LIMIT 100
 #define LIMIT_MAX 100000
 #define CATEGORIES "login|denial|admin|read|write|gap|node"
+#define KINDS "topics|groups|transactions|users|tokens|mirrors|brokers|client-metrics"
 #define OUTCOMES "ok|denied|failed|partial|unknown"
 
 static bool is_choice(const char *value, const char *choices)
@@ -59,11 +60,21 @@ static int read_filters(struct cli *cli, Weir__SearchAudit *q)
 	return CLI_OK;
 }
 
+/* A misspelled kind would look like a resource that nobody has touched. */
+static int check_resource_kind(struct cli *cli)
+{
+	struct str name = str_of(cli_flag(cli, "resource")), kind;
+
+	if (!str_cut(&name, '/', &kind) || str_null(name) || is_choice(cli_z(cli, kind), KINDS))
+		return CLI_OK;
+	return cli_fail(cli, CLI_USAGE, "--resource: before the slash, write one of " KINDS);
+}
+
 static int read_query(struct cli *cli, Weir__SearchAudit *q)
 {
 	int64_t limit;
 
-	if (!cli_number(cli, "limit", DEFAULT_LIMIT, &limit) ||
+	if (check_resource_kind(cli) || !cli_number(cli, "limit", DEFAULT_LIMIT, &limit) ||
 	    !time_read_flag(cli, "since", &q->since_ms) ||
 	    !time_read_flag(cli, "until", &q->until_ms))
 		return CLI_USAGE;
@@ -103,9 +114,20 @@ static void add_list(struct out *o, const struct json_value *event, const char *
 					first->text.at, json_member(event, key)->n - 1));
 }
 
+static void add_outcome(struct out *o, const struct json_value *event)
+{
+	const struct json_value *dry = json_member(json_member(event, "request"), "validate_only");
+	struct str outcome = audit_line_get_text(event, "outcome");
+
+	if (dry && dry->number && str_eq(outcome, STR("ok")))
+		out_cell(o, "ok (dry run)", "\"ok\"");
+	else
+		out_str(o, outcome);
+}
+
 static void print_matches(struct cli *cli, const struct audit_matches *all, int first)
 {
-	enum { FIRST_TEXT = 1, LAST_TEXT = 6 }; /* columns that have the event's own keys */
+	enum { FIRST_TEXT = 1, LAST_TEXT = 5 }; /* columns that have the event's own keys */
 	static const struct out_column columns[] = {
 		{ "ID", "id", OUT_LEFT },
 		{ "TIME", "time", OUT_LEFT },
@@ -130,6 +152,7 @@ static void print_matches(struct cli *cli, const struct audit_matches *all, int 
 					 (long long)audit_line_get_number(e, "seq")));
 		for (int k = FIRST_TEXT; k <= LAST_TEXT; k++)
 			out_str(&o, audit_line_get_text(e, columns[k].key));
+		add_outcome(&o, e);
 		out_i64(&o, audit_line_get_number(e, "count"));
 		add_list(&o, e, "resources");
 		add_list(&o, e, "acls");
