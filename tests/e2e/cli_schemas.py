@@ -74,6 +74,7 @@ def records_are_decoded_and_searched():
         for flags, offsets in ((("KÖLN",), b"06"), (("4711",), b"0"), (('"ost"',), b"6"), (("tea",), b"03"),
                                (("lost",), b"1"), (("schema",), b"7"), (("oslo", "-n", 1), b"5"), (("Paris",), b"")):
             expect_eq(consume(c, *decode, "-F", "%o", "--search", *flags), offsets, f"the matches of {flags}")
+        consume(c, *decode, "--search", "Paris", says="the first: the registry has no such schema")
         expect_eq(consume(c, "t", "--search", "TEXT"), b"text\n", "a search without decoding")
         consume(c, "t", "--search", "x", "-g", "g", code=2, says="--search or --group")
 

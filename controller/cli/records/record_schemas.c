@@ -55,7 +55,8 @@ static void decode_field(struct record_decoder *d, const struct topic_record *r,
 	else
 		schema_add_readable_text(&text, out->schema.payload);
 	out->text = (struct str){ text.at, text.n };
-	d->n_failures += !out->is_json;
+	if (!out->is_json && d->n_failures++ == 0)
+		memcpy(d->first_note, out->schema.note, sizeof(d->first_note));
 }
 
 void record_decoder_decode(struct record_decoder *d, struct topic_record *r)
@@ -69,9 +70,10 @@ void record_decoder_decode(struct record_decoder *d, struct topic_record *r)
 void record_decoder_close(struct record_decoder *d)
 {
 	if (d->n_failures)
-		fprintf(stderr, "warning: %" PRId64 " %s not decoded%s\n", d->n_failures,
+		fprintf(stderr, "warning: %" PRId64 " %s not decoded%s%s\n", d->n_failures,
 			d->n_failures == 1 ? "key or value was" : "keys or values were",
-			d->registry ? "" : ": " REGISTRY_CONF_ADVICE);
+			d->registry ? "; the first: " : ": ",
+			d->registry ? d->first_note : REGISTRY_CONF_ADVICE);
 	schema_registry_destroy(d->registry);
 	if (d->http)
 		d->http->destroy(d->http);

@@ -14,6 +14,7 @@ struct record_decoder {
 	struct decoded_field fields[RECORD_FIELDS];
 	struct byte_buffer texts[RECORD_FIELDS];
 	int64_t n_failures;
+	char first_note[SCHEMA_NOTE_BYTES]; /* a search may print none of those records */
 };
 
 must_check int record_decoder_open(struct record_decoder *, struct cli *);
