@@ -52,6 +52,21 @@ static bool has_only_kerberos(const struct sasl_conf *c)
 	return true;
 }
 
+/* Only a warning, because krb5.conf or the KDC may map the names to each other. */
+static void check_own_principal(const struct broker_listener *l)
+{
+	const struct kerberos_listener *k = l->sasl.kerberos;
+
+	if (!str_eq(k->login.service, k->own_name.primary) ||
+	    !str_same(str_of(l->advertised.host), k->own_name.instance))
+		log_warn("conf",
+			 "the principal does not match the service name and the advertised host, "
+			 "so logins may fail",
+			 F_STR("principal", k->login.principal),
+			 F_STR("sasl.kerberos.service.name", k->login.service),
+			 F_Z("host", l->advertised.host));
+}
+
 /* Earlier releases ignored GSSAPI beside another mechanism, so a mistake there only warns. */
 static enum err open_kerberos(struct boot *p, int listener, char *why, size_t cap)
 {
@@ -76,6 +91,7 @@ static enum err open_kerberos(struct boot *p, int listener, char *why, size_t ca
 			 "authenticate",
 			 F_STR("listener", name), F_Z("why", cause));
 	} else if (is_for_peers) {
+		check_own_principal(&p->conf.listener[listener]);
 		p->peer.provider = c->kerberos->initiator;
 		p->peer.user = c->kerberos->login.principal;
 	}

@@ -17,6 +17,7 @@
 
 #define ASLEEP_US 500000 /* a timer that is later than this: we stood still, not the other side */
 #define TICKET_MS 10000
+#define NO_TICKET "no ticket: the KDC does not respond"
 #define DOUBLINGS_MAX 3
 
 enum state { IDLE, DIALLING, UP, RESTING };
@@ -142,7 +143,7 @@ const char *peer_get_tls_refusal(const struct peer_client *r)
 
 const char *peer_get_sasl_refusal(const struct peer_client *r)
 {
-	return r->sasl_refusal;
+	return setup_get_awaited(&r->setup) ? NO_TICKET : r->sasl_refusal;
 }
 
 void peer_retry_now(struct peer_client *r)

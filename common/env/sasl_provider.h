@@ -44,8 +44,8 @@ struct sasl_exchange {
 	/* The results of the last step. */
 	int n_steps;
 	struct text why; /* not empty: it failed.  The cause and the way out, without secrets */
-	struct str out;       /* the token to send; null for a client that is done */
-	bool is_done;         /* a server has authenticated `principal` */
+	struct str out;  /* the token to send; null for a client that is done */
+	bool is_done;    /* a server has authenticated `principal` */
 	struct str principal; /* the client's */
 };
 
@@ -60,5 +60,7 @@ struct sasl_provider_ops {
 	/* The same on a thread; `done` then runs on the actor. */
 	void (*submit)(struct sasl_exchange *, struct str in, struct env *, void (*done)(void *arg),
 		       void *arg);
+	/* A client's first step, for a caller that blocks.  False: it is still busy. */
+	bool (*fetch)(struct sasl_exchange *, int64_t timeout_ms);
 	void (*end)(struct sasl_exchange *); /* never waits, and no `done` follows */
 };

@@ -29,7 +29,7 @@ struct net_exchange {
 	enum { STEP_QUEUED, STEP_RUNNING, STEP_POSTED } stage;
 	bool is_abandoned;
 	struct str in;
-	struct env *home;
+	struct env *home; /* NULL: the caller waits */
 	struct mail mail;
 	void (*done)(void *arg);
 	void *arg;

@@ -153,8 +153,9 @@ static void prepare_cache(struct net_provider *p)
 	pthread_mutex_unlock(&p->lock);
 }
 
-/* gss_acquire_cred_from checks this too, but MIT 1.20 leaks memory when the key is missing. */
-static bool check_server_key(const struct kerberos *k, struct text *why)
+/* gss_acquire_cred_from checks this too, but blames a client's ticket cache, and in MIT 1.20 leaks
+ * memory when a server's key is missing. */
+static bool check_keytab(const struct kerberos *k, struct text *why)
 {
 	krb5_context context = NULL;
 	krb5_principal name = NULL;
@@ -194,7 +195,7 @@ static bool acquire_credential(struct net_provider *p, gss_cred_id_t *out, struc
 	gss_name_t name = GSS_C_NO_NAME;
 	OM_uint32 minor = 0;
 
-	if (is_server && k->principal && !check_server_key(k, why))
+	if (k->keytab && k->principal && !check_keytab(k, why))
 		return false;
 	if (k->principal &&
 	    !import_name(str_of(k->principal), GSS_KRB5_NT_PRINCIPAL_NAME, &name, why))

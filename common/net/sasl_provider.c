@@ -105,7 +105,7 @@ static void post_result(struct net_exchange *x)
 	x->mail.fn = deliver_result;
 	if (x->is_abandoned) /* its actor may be gone */
 		free_exchange(x);
-	else
+	else if (x->home)
 		env_post(x->home, &x->mail);
 }
 
@@ -147,7 +147,7 @@ static void *run_steps(void *arg)
 		pthread_mutex_lock(&lock);
 		pool->n_running--;
 		post_result(x);
-		pthread_cond_signal(&step_ended);
+		pthread_cond_broadcast(&step_ended);
 	}
 	return NULL;
 }
@@ -216,6 +216,22 @@ static void submit_step(struct sasl_exchange *base, struct str in, struct env *h
 	pthread_mutex_unlock(&lock);
 }
 
+static bool fetch_credentials(struct sasl_exchange *base, int64_t timeout_ms)
+{
+	const struct net_exchange *x = CONTAINER_OF(base, struct net_exchange, base);
+	struct timespec until;
+	int error = clock_gettime(CLOCK_REALTIME, &until);
+
+	until.tv_sec += (timeout_ms + 999) / 1000;
+	submit_step(base, (struct str){ 0 }, NULL, NULL, NULL);
+	pthread_mutex_lock(&lock);
+	while (!error && x->stage != STEP_POSTED)
+		error = pthread_cond_timedwait(&step_ended, &lock, &until);
+	base->is_busy = x->stage != STEP_POSTED;
+	pthread_mutex_unlock(&lock);
+	return !base->is_busy;
+}
+
 static void end_exchange(struct sasl_exchange *base)
 {
 	struct net_exchange *x = CONTAINER_OF(base, struct net_exchange, base);
@@ -223,8 +239,9 @@ static void end_exchange(struct sasl_exchange *base)
 
 	if (base->is_busy) {
 		pthread_mutex_lock(&lock);
-		is_in_use = x->is_abandoned = x->stage != STEP_QUEUED;
-		if (!is_in_use)
+		is_in_use = x->is_abandoned =
+			x->stage == STEP_RUNNING || (x->stage == STEP_POSTED && x->home);
+		if (x->stage == STEP_QUEUED)
 			list_remove(&x->node);
 		pthread_mutex_unlock(&lock);
 	}
@@ -238,5 +255,6 @@ const struct sasl_provider_ops net_sasl_providers = {
 	.begin = begin_exchange,
 	.step = run_step,
 	.submit = submit_step,
+	.fetch = fetch_credentials,
 	.end = end_exchange,
 };

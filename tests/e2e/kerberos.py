@@ -88,6 +88,25 @@ def clients_and_brokers_log_in_and_acls_apply_to_mapped_names() -> None:
 
 
 @test
+def a_hung_kdc_and_a_wrong_keytab_are_named() -> None:
+    with run_kdc() as kdc, run_cluster(kdc, 2) as c:
+        good, other = kdc.write_client_file("alice"), kdc.dir / "other.properties"
+        other.write_text(Path(good).read_text().replace("alice@", "bob@"))
+        command = ("topics", "list", "-b", c.secure, "--command-config")
+        expect_failure(c, (*command, str(other)), 3, "alice.keytab cannot be used")
+
+        other.write_text(Path(good).read_text().replace(f"{kdc.dir}/", ""))
+        for folder, args in ((kdc.dir, ("profile", "create", "p", *command[2:], other)), ("/", (*command[:2], "--profile", "p"))):
+            subprocess.run([f"{BUILD}/weir", *args], cwd=folder, env={**os.environ, "XDG_CONFIG_HOME": str(kdc.dir)},
+                           stdout=subprocess.DEVNULL, timeout=120, check=True)
+
+        kdc.process.send_signal(signal.SIGSTOP)
+        c.restart(2)
+        expect_failure(c, (*command, good, "--timeout", "3"), 3, "the KDC does not respond")
+        wait_for(lambda: "the KDC does not respond" in c.weir("cluster", "health", check=False).stdout, 90, "health to name the KDC")
+
+
+@test
 def keys_rotate_and_refusals_name_their_cause() -> None:
     with run_kdc() as kdc, run_cluster(kdc, 1, {RULES: "RULE:[2:$1](kafka),RULE:[1:$1](alice)"}) as c:
         expect("ignores the realm" in c.log_text(1), "no warning about the rules")
@@ -208,7 +227,8 @@ def a_mistake_is_fatal_only_where_gssapi_is_needed() -> None:
                 done = check_file(f"sasl.enabled.mechanisms={mechanisms}\n{options}")
                 expect(done.returncode == code and words in done.stderr, f"{mechanisms}, {words}: {done}")
         between_brokers = "sasl.enabled.mechanisms=GSSAPI\ninter.broker.listener.name=SASL_PLAINTEXT\n"
-        for options, code, words in ((between_brokers, 0, ""), (f"{between_brokers}{RULES}=RULE:[1:$1]", 1, "other brokers would refuse"),
+        for options, code, words in ((between_brokers, 0, "does not match the service name and the advertised host"),
+                                     (f"{between_brokers}{RULES}=RULE:[1:$1]", 1, "other brokers would refuse"),
                                      ("sasl.kerberos.service.name=kafka", 0, "add GSSAPI to sasl.enabled.mechanisms")):
             done = check_file(options)
             expect(done.returncode == code and words in done.stderr, f"{options}: {done}")

@@ -1,5 +1,6 @@
 /* kafka_client.c - blocking requests and responses, on the wire code that the brokers use. */
 #include "controller/cli/client/kafka_client.h"
+#include "common/env/sasl_provider.h"
 #include "common/base/text.h"
 #include "common/net/tls_fd.h"
 #include "common/wire/header.h"
@@ -98,6 +99,23 @@ static enum err exchange_setup_request(struct kafka *k, struct setup *s, int64_t
 	return e;
 }
 
+/* The wait for a ticket or token does not count towards the broker's deadline. */
+static enum err fetch_credentials(struct kafka *k, const struct setup *s, int64_t *deadline_ms)
+{
+	int64_t began_ms = cli_now_ms();
+
+	if (!s->exchange)
+		return ERR_OK;
+	if (s->exchange->ops->fetch(s->exchange, k->cli->timeout_ms)) {
+		*deadline_ms += i64_min(cli_now_ms() - began_ms, INT64_MAX - *deadline_ms);
+		return ERR_OK;
+	}
+	k->refusal = arena_printf(&k->cli->mem, "%s:%d needs a login, but %s does not respond",
+				  k->to.host, k->to.port, setup_get_awaited(s))
+			     .at;
+	return ERR_DENIED;
+}
+
 static enum err run_setup(struct kafka *k, enum setup_step step, int64_t deadline_ms)
 {
 	struct setup_conf conf = client_authn_get_setup(k->cli);
@@ -109,7 +127,8 @@ static enum err run_setup(struct kafka *k, enum setup_step step, int64_t deadlin
 		return ERR_IO;
 	conf.host = k->to.host;
 	setup_begin(&s, conf, &k->session, &prng, step);
-	e = read_ahead(k, &s.mem, deadline_ms);
+	if (!(e = fetch_credentials(k, &s, &deadline_ms)))
+		e = read_ahead(k, &s.mem, deadline_ms);
 	while (!e && s.request)
 		e = exchange_setup_request(k, &s, deadline_ms);
 	setup_fini(&s);

@@ -63,14 +63,33 @@ static void write_value(struct text *t, struct str value)
 	write_escaped(t, value, false);
 }
 
+/* Returns the start of the file name in an option's value, or NULL. */
+static const char *find_path(struct str key, struct str value)
+{
+	struct str keytab = STR("keyTab=\"");
+	const char *at;
+
+	if (str_has_suffix(key, STR(".location")) || str_has_suffix(key, STR(".file")) ||
+	    str_has_suffix(key, STR(".keytab")))
+		return value.at;
+	if (!str_eq(key, STR("sasl.jaas.config")) || !str_contains(value, STR("Krb5LoginModule")) ||
+	    !(at = memmem(value.at, value.n, keytab.at, keytab.n)))
+		return NULL;
+	value = (struct str){ at + keytab.n, value.n - (size_t)(at - value.at) - keytab.n };
+	(void)(str_skip_prefix(&value, STR("file:")) || str_skip_prefix(&value, STR("FILE:")));
+	return value.at;
+}
+
 static void write_option(struct cli *cli, struct text *t, struct str key, struct str value)
 {
-	bool is_path = str_has_suffix(key, STR(".location")) || str_has_suffix(key, STR(".file"));
+	const char *at = find_path(key, value);
+	struct str path = { at, at ? value.n - (size_t)(at - value.at) : 0 };
 	char here[4096];
 
-	if (is_path && value.n > 0 && value.at[0] != '/' && !str_has_prefix(value, STR("${")) &&
+	if (path.n > 0 && path.at[0] != '/' && !str_has_prefix(path, STR("${")) &&
 	    getcwd(here, sizeof(here)))
-		value = arena_printf(&cli->mem, "%s/%.*s", here, (int)value.n, value.at);
+		value = arena_printf(&cli->mem, "%.*s%s/%.*s", (int)(value.n - path.n), value.at,
+				     here, (int)path.n, path.at);
 	write_escaped(t, key, true);
 	text_str(t, STR("="));
 	write_value(t, value);
