@@ -107,6 +107,7 @@ const char *flag_example(const struct flag *f)
 		{ "COMMAND", "./restart.sh" },
 		{ "DIR", "/var/lib/weir" },
 		{ "EVERY", "5s" },
+		{ "EVENT", "broker-1:42" },
 		{ "FILE", "./file" },
 		{ "FORMAT", "json" },
 		{ "HOST:PORT", "localhost:9092" },

@@ -97,7 +97,7 @@ def a_hung_kdc_and_a_wrong_keytab_are_named() -> None:
 
         other.write_text(Path(good).read_text().replace(f"{kdc.dir}/", ""))
         for folder, args in ((kdc.dir, ("profile", "create", "p", *command[2:], other)), ("/", (*command[:2], "--profile", "p"))):
-            subprocess.run([f"{BUILD}/weir", *args], cwd=folder, env={**os.environ, "XDG_CONFIG_HOME": str(kdc.dir)},
+            subprocess.run([f"{BUILD}/weir", *args], cwd=folder, env={**os.environ, "XDG_STATE_HOME": str(kdc.dir)},
                            stdout=subprocess.DEVNULL, timeout=120, check=True)
 
         kdc.process.send_signal(signal.SIGSTOP)
