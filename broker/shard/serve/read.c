@@ -219,6 +219,9 @@ static bool read_cached(struct read_call *c, struct read_op *op, const struct pa
 		return false;
 	if (!tail_cache_find(&s->tail, p->tail, op->offset, bound, &span) || span.bytes > max)
 		return false;
+	/* A read ends with its segment, so that no response depends on the age of the cache. */
+	if (plog_segment_base(p->log, bound - 1) > op->offset)
+		return false;
 	c->copied_bytes += span.bytes;
 	op->cached = buf_new(s->env->bufs, (size_t)span.bytes);
 	tail_cache_copy(&s->tail, &span, op->cached->at);
