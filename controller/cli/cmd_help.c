@@ -183,7 +183,7 @@ static void print_deps(void)
 		{ "libjose", "11", "Apache-2.0", "OAuth token signatures" },
 		{ "Jansson", "2.14", "MIT", "parsing OAuth tokens and keys" },
 		{ "librdkafka", "2.0", "BSD-2-Clause", "weir's producers and consumers" },
-		{ "MIT Kerberos", "1.20", "MIT", "SASL GSSAPI" },
+		{ "krb5", "1.20", "MIT", "MIT Kerberos, for SASL GSSAPI" },
 		{ "OpenSSL", "3.0", "Apache-2.0", "TLS, hashes, passwords, tokens" },
 		{ "PCRE2", "10.42", "BSD-3-Clause", "principal mapping rules" },
 		{ "RE2", "2022", "BSD-3-Clause", "subscription patterns; linked statically" },

@@ -15,6 +15,7 @@ import tempfile
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, Producer, TopicPartition
 from lib import live, shape
+from lib.audit import enable_audit
 from lib.cluster import WEIR, Cluster, Failed, expect, expect_eq, main, test, wait_for
 
 # Arguments after the command's own words; FILE and DIR are made by the test.
@@ -30,7 +31,7 @@ LOOKS = {
     "txn describe": ["w"], "topics compaction": [], "storage usage": ["--by", "dir"],
     "isr list": [], "isr describe": ["t-0"], "isr history": ["t-0"], "replicas status": [],
     "configs get": ["topics/t"], "configs list": ["topics/t"], "configs describe": ["topics/t"],
-    "clients list": [], "clients metrics": [], "requests slow": [],
+    "clients list": [], "clients metrics": [], "requests slow": [], "audit": [],
     "quotas list": [], "quotas top": ["--interval", "100ms"],
     "users list": [], "acls list": [], "acls test": ["alice", "read", "topics/t"], "acls explain": ["alice", "topics/t"],
     "quorum describe": [], "quorum status": [], "quorum replication": [],
@@ -170,7 +171,7 @@ def settled(c):
 
 
 def ready():
-    c = Cluster(brokers=4, controllers=3)
+    c = enable_audit(Cluster(brokers=4, controllers=3))
     c.check_files = lambda: None    # the last command deletes them
     return c
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from lib import mirror
 from lib.cluster import BUILD, Cluster, Skipped, expect, expect_eq, main, test, wait_for
-from lib.kerberos import MODULE, run_cluster, run_kcat, run_kdc
+from lib.kerberos import MODULE, REALM, run_cluster, run_kcat, run_kdc
 from lib.msg import Line
 from lib.records import number_lines, produce
 
@@ -232,6 +232,13 @@ def a_mistake_is_fatal_only_where_gssapi_is_needed() -> None:
                                      ("sasl.kerberos.service.name=kafka", 0, "add GSSAPI to sasl.enabled.mechanisms")):
             done = check_file(options)
             expect(done.returncode == code and words in done.stderr, f"{options}: {done}")
+
+        # The manual's example needs a keytab, which `make pages` lacks.
+        kdc.add_principal("kafka/b1.example.org")
+        example = (Path(__file__).resolve().parents[2] / "deploy/docs/kerberos.md").read_text().split("```")[1].removeprefix("text")
+        example = example.replace("/etc/weir/kafka.keytab", kdc.get_keytab("kafka/b1.example.org"))
+        done = check_file(example.replace("EXAMPLE.ORG", REALM).replace("sasl_ssl", "sasl_plaintext"))
+        expect(done.returncode == 0 and "WARN" not in done.stderr, f"the manual's example: {done}")
 
 
 if __name__ == "__main__":

@@ -20,7 +20,8 @@ LAST_RELEASED_PACKAGE = "0.1.0+git99991231.235959"    # the latest possible date
 C_LIBRARY = re.compile(r"lib(c|m|pthread|gcc_s|stdc|[a-z]*san)|ld")    # and the compiler's runtimes
 LIBRARY_NAMES = {"libevent_core": "libevent", "libprotobuf": "protobuf-c", "libz": "zlib",
                  "liblz4": "lz4", "libzstd": "zstd", "libsnappy": "snappy", "libpcre2": "PCRE2",
-                 "libssl": "OpenSSL", "libcrypto": "OpenSSL", "libjansson": "Jansson"}
+                 "libssl": "OpenSSL", "libcrypto": "OpenSSL", "libjansson": "Jansson",
+                 "libkrb5": "krb5", "libgssapi_krb5": "krb5"}
 
 
 def run(*command):
