@@ -9,6 +9,7 @@
 #include "common/audit/conf.h"
 #include "common/base/conf/conf.h"
 #include "common/env/env.h"
+#include "common/env/store_conf.h"
 #include "common/env/tls.h"
 #include "common/meta/config/dynamic_conf.h"
 #include "common/meta/config/topic_conf.h"
@@ -30,6 +31,14 @@ struct broker_listener {
 
 struct share_limits {
 	int32_t session_ms, heartbeat_ms, assignment_ms, lock_ms, deliveries_max, locks_max;
+};
+
+struct tier_conf { /* remote.* */
+	bool is_enabled;
+	struct store_conf store;
+	int32_t task_interval_ms, n_uploads, n_downloads;
+	int64_t upload_rate, download_rate; /* bytes per second */
+	int64_t cache_bytes, abandoned_ms, read_timeout_ms;
 };
 
 struct registry_conf { /* schema.registry.* */
@@ -120,10 +129,11 @@ struct broker_conf {
 	struct peer_addr http; /* port -1: none */
 	int32_t http_tls;      /* index into listener; -1: in the clear */
 	struct registry_conf registry;
+	struct tier_conf tier;
 };
 
 /* Fills `out` with the rows, those of topic defaults included; returns how many. */
-#define BROKER_ROWS_MAX 256
+#define BROKER_ROWS_MAX 320
 int broker_conf_rows(struct conf_row out[BROKER_ROWS_MAX]);
 /* What becomes of other keys (conf_ask). */
 enum conf_verdict broker_conf_judge(const void *broker_conf, struct str key, struct str value,

@@ -50,8 +50,10 @@ enum job_priority {
 	JOB_BACKGROUND, /* no request waits for it; its threads have a low CPU priority */
 	JOB_PROBE,      /* measures the disk, so it waits for no other job */
 	JOB_DECODE,     /* may wait for a schema registry; one thread, with a low CPU priority */
+	JOB_UPLOAD,     /* waits for the object store, with a low CPU priority */
+	JOB_DOWNLOAD,   /* the same, for readers; its submitters bound the bytes */
 };
-#define JOB_PRIORITIES 5
+#define JOB_PRIORITIES 7
 
 /* work() runs on some thread of the io pool (in the simulator: later) and may make file calls;
  * done() then runs on the submitting actor's thread.  The job is the submitter's memory. */

@@ -53,7 +53,7 @@ struct image_broker {
 	bool lacks_dirs;                 /* see records.proto; false once it has been unfenced */
 	struct uuid lacked_dir;          /* the same; zero: none, or several */
 	bool assigns_dirs;               /* see records.proto */
-	bool knows_mirrors;
+	bool knows_mirrors, has_store;
 	int64_t vouched_epoch;           /* see records.proto; -1 once it has been unfenced */
 	struct retention_conf retention; /* of its options file */
 	struct image_config *configs;    /* dynamic configs of this broker alone, by name */
@@ -148,6 +148,7 @@ struct image {
 	int64_t next_producer_id;
 	bool is_balancer_paused, is_balancer_applying;
 	struct meta_rows *deleted_cuts;  /* see deleted_cuts.h */
+	struct meta_rows *remote_logs;   /* see remote_log.h */
 	struct meta_rows *users;         /* NULL: none */
 	struct meta_rows *acls, *quotas, *delegations, *mirrors;
 	struct meta_rows *hosts, *join_tokens; /* see security/hosts.h */

@@ -32,6 +32,11 @@ static struct queue *get_general_queue(struct iopool *p)
 	return &p->queues[DISK_NONE][JOB_URGENT];
 }
 
+static bool uses_store(enum job_priority priority)
+{
+	return priority == JOB_UPLOAD || priority == JOB_DOWNLOAD;
+}
+
 /* ---- the threads; all of this runs under the lock, except for run_job ------------------------ */
 
 static bool must_yield(const struct queue *q)
@@ -46,7 +51,7 @@ static bool may_start_job(const struct queue *q)
 {
 	if (!q->first)
 		return false;
-	if (q->priority == JOB_URGENT || q->n_running == 0)
+	if (q->priority == JOB_URGENT || uses_store(q->priority) || q->n_running == 0)
 		return true;
 	if (q->priority == JOB_BACKGROUND)
 		return q->n_running < IOPOOL_BACKGROUND_JOBS_YIELDING || !must_yield(q);
@@ -104,13 +109,14 @@ static void run_first_job(struct queue *q)
 
 static void *serve_queue(void *arg)
 {
-	static const char *const names[JOB_PRIORITIES] = { "io", "io-read", "io-patient",
-							   "io-probe", "decode" };
+	static const char *const names[JOB_PRIORITIES] = { "io",       "io-read", "io-patient",
+							   "io-probe", "decode",  "upload",
+							   "download" };
 	struct queue *q = arg;
 
 	pthread_setname_np(pthread_self(), names[q->priority]);
 	/* On Linux this affects only the calling thread. */
-	if (q->priority == JOB_BACKGROUND || q->priority == JOB_DECODE)
+	if (q->priority == JOB_BACKGROUND || q->priority == JOB_DECODE || uses_store(q->priority))
 		(void)setpriority(PRIO_PROCESS, 0, BACKGROUND_NICE);
 	pthread_mutex_lock(&q->pool->lock);
 	while (!q->pool->is_stopping) {
@@ -156,6 +162,8 @@ static struct queue *choose_queue(struct iopool *p, const struct job *j)
 
 	if (j->priority == JOB_PROBE || j->priority == JOB_DECODE)
 		n_max = 1;
+	if (uses_store(j->priority))
+		n_max = IOPOOL_STORE_JOBS;
 	if (q->n_threads <= q->n_queued + q->n_running && q->n_threads < n_max)
 		(void)add_thread(q);
 	return q->n_threads > 0 ? q : get_general_queue(p);

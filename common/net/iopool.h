@@ -14,6 +14,7 @@
 #define IOPOOL_READ_BYTES_YIELDING (1 << 20)
 #define IOPOOL_BACKGROUND_JOBS 8
 #define IOPOOL_BACKGROUND_JOBS_YIELDING 2
+#define IOPOOL_STORE_JOBS 64
 
 struct iopool;
 /* n_threads: the most for the urgent jobs of one disk, and again for its reads. */

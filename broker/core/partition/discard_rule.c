@@ -24,6 +24,11 @@ static const struct discard_row {
 	[DISCARD_RETENTION_TIME] = { "retention.ms", EVIDENCE_AGREED_CLOCK | EVIDENCE_AGREED_CONFIG,
 				     0 },
 	[DISCARD_RETENTION_SIZE] = { "retention.bytes", EVIDENCE_AGREED_CONFIG, 0 },
+	[DISCARD_UPLOADED] = { "in the object store", EVIDENCE_COMMITTED_COPY, 0 },
+	[DISCARD_BEHIND_REMOTE] = { "does not continue the remote log", 0,
+				    EVIDENCE_COMMITTED_COPY },
+	[DISCARD_GARBAGE] = { "no longer in the remote log",
+			      EVIDENCE_REMOVAL_RECORD | EVIDENCE_AGREED_CLOCK, 0 },
 	[DISCARD_COMPACTED] = { "compacted", EVIDENCE_AGREED_CONFIG, 0 },
 	[DISCARD_EXPIRED] = { "expired", EVIDENCE_AGREED_CLOCK, 0 },
 };

@@ -25,6 +25,10 @@ enum discard_reason {
 	DISCARD_REWRITTEN,        /* a coordinator has written its state again at the log's end */
 	DISCARD_RETENTION_TIME,
 	DISCARD_RETENTION_SIZE,
+	/* tiered storage */
+	DISCARD_UPLOADED,      /* local records below the end of the remote log */
+	DISCARD_BEHIND_REMOTE, /* a leader's whole log, which does not continue the remote one */
+	DISCARD_GARBAGE,       /* objects that the metadata names as due */
 	/* single records, and state that is derived from records */
 	DISCARD_COMPACTED,
 	DISCARD_EXPIRED, /* tombstones, committed offsets, producers, transactional ids */

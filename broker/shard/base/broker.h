@@ -58,6 +58,11 @@ struct broker {
 	struct disk_choices *disk_choices; /* the balancer's; each shard has its part */
 	struct copy_pacing *copy_pacing; /* of the balancer's moves; shared by the shards */
 	struct agreement agreement;
+	struct store *object_store; /* of tiered storage, or NULL; then so are the next two */
+	struct store_monitor *store_monitor;
+	struct remote_cache *remote_cache;
+	struct throttle upload_throttle, download_throttle;
+	_Atomic int32_t n_uploads, n_downloads;
 	struct mirror_managers *mirror_managers; /* shard 0's */
 	struct mirror_monitor *mirror_monitor;   /* the same */
 	struct Weir__NodeFindings *mirror_findings; /* the same; NULL: there is no mirror */

@@ -98,6 +98,8 @@ struct shard {
 	struct shard_journaling journaling;
 	int64_t bytes_to_measure; /* appended until the free space is measured again (space.h) */
 	struct scrubber scrubber;
+	struct tier_tasks *tier_tasks; /* these two are NULL without an object store */
+	struct remote_reads *remote_reads;
 	struct file_checks *file_checks[BROKER_DIRS_MAX]; /* file_checks.h; NULL: none is due */
 	struct service_check *service_check; /* NULL in tests of less than a shard */
 	struct list suspects;                /* partitions (suspects.h) */

@@ -172,6 +172,7 @@ struct partition {
 	bool is_swapping;       /* its move is changing its path: no job may start on that */
 	int64_t compacted_to;   /* each key once below; cleaner-offset-checkpoint */
 	struct compact_note *compact; /* or NULL (compacting.h) */
+	struct tier_task *tier_task;  /* while it leads a tiered partition, or NULL */
 	struct scrubbed scrubbed;
 	struct growth growth;   /* disk_forecast.h */
 	int64_t forecast_growth_bytes; /* the same: the most that it grows within an hour */

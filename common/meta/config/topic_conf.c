@@ -120,6 +120,10 @@ const struct conf_row topic_conf_rows[] = {
 	BOOL("preallocate", "log.preallocate", preallocate, "false",
 	     "Preallocate disk space for a whole segment when it is created, if the disk has "
 	     "enough free space."),
+	I64("remote.copy.interval.ms", "log.remote.copy.interval.ms", remote_copy_interval_ms, -1,
+	    MANY, "3600000",
+	    "With tiered storage: copy records after at most this time, even if their segment is "
+	    "not full; -1 waits for the segment."),
 	I64("remote.copy.lag.bytes", "log.remote.copy.lag.bytes", remote_copy_lag_bytes, -1, MANY,
 	    "-1",
 	    "With tiered storage: copy a segment once this many bytes follow it. Accepted, without "

@@ -37,7 +37,7 @@ struct topic_conf {
 	int64_t retention_bytes, retention_ms;
 	int64_t segment_ms, segment_jitter_ms;
 	int64_t local_retention_bytes, local_retention_ms;
-	int64_t remote_copy_lag_bytes, remote_copy_lag_ms;
+	int64_t remote_copy_lag_bytes, remote_copy_lag_ms, remote_copy_interval_ms;
 	double min_cleanable_dirty_ratio;
 	int32_t index_interval_bytes, max_message_bytes, min_insync_replicas;
 	int32_t segment_bytes, segment_index_bytes, max_decompressed_bytes;

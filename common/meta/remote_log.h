@@ -1,0 +1,54 @@
+/* remote_log.h - the part of a partition's log that lies in the object store.
+ *
+ * The metadata names every object before it is written and until it is deleted: as the upload, a
+ * segment, the checkpoint or garbage.  So no broker lists the store.  Segments are consecutive, do
+ * not overlap, and have only records below the last stable offset.
+ *
+ * While a remote log is open, its start is the partition's log start, and no replica deletes local
+ * records at or above its end.  No election shortens it.  The row outlives a deleted topic until
+ * its objects are gone. */
+#pragma once
+#include "common/meta/image.h"
+
+struct remote_segment {
+	uint64_t id;       /* the version that began its upload, above 32 random bits */
+	int64_t base, end; /* the object may have more records, which do not count */
+	int64_t max_timestamp_ms; /* the time of the upload if no record has a timestamp */
+	int32_t bytes, last_epoch; /* the leader epoch at end - 1; -1: unknown */
+};
+
+struct remote_garbage {
+	uint64_t id;
+	int64_t due_ms;    /* by the cluster's clock */
+	bool is_abandoned; /* an upload that may still complete, so a purge does not advance it */
+};
+
+struct remote_log { /* a row of image.remote_logs, which is sorted by topic id and partition */
+	struct meta_row row;
+	struct uuid topic_id;
+	int32_t partition;
+	int64_t version;   /* from 1; grows with every change */
+	uint64_t store_id; /* common/tier/object.h */
+	bool is_open;
+	int64_t start, end; /* equal exactly if there is no segment */
+	int64_t bytes;      /* of the segments */
+	int32_t n_segments, n_garbage;
+	uint64_t upload_id;     /* begun and not committed; 0: none */
+	uint64_t checkpoint_id; /* the newest object, if that is not a segment; or 0 */
+	uint32_t description;   /* a hash of the state that the newest object describes */
+	int64_t uploaded_ms;    /* when the last segment was committed, or the log was opened */
+	int64_t deleted_ms;     /* when its topic was deleted; 0: it exists */
+	int64_t trash_ms;       /* of a deleted topic: its own time in the trash; -1: the broker's */
+	struct str deleted_name;
+	struct meta_rows *segments, *garbage; /* use the functions below */
+};
+
+const struct remote_log *remote_log_find(const struct image *, struct uuid topic_id,
+					 int32_t partition);
+struct remote_segment remote_log_get_segment(const struct remote_log *, int32_t place);
+struct remote_garbage remote_log_get_garbage(const struct remote_log *, int32_t place); /* by due */
+/* Each returns the place of the first such segment, or n_segments. */
+int32_t remote_log_find_offset(const struct remote_log *, int64_t offset); /* end > offset */
+int32_t remote_log_find_epoch(const struct remote_log *, int32_t epoch); /* last_epoch > epoch */
+/* At `from` or later, with max_timestamp_ms >= timestamp_ms. */
+int32_t remote_log_find_time(const struct remote_log *, int32_t from, int64_t timestamp_ms);
