@@ -120,6 +120,7 @@ static bool tell(struct telling *t, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_BALANCER: return tell_balancer(t, r->balancer);
 	case WEIR__METADATA_RECORD__BODY_HOST: return describe_host(t, r->host);
 	case WEIR__METADATA_RECORD__BODY_JOIN_TOKEN: return describe_join_token(t, r->join_token);
+	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG:
 	case WEIR__METADATA_RECORD__BODY_PRODUCER_IDS:
 	case WEIR__METADATA_RECORD__BODY_REPLICA_DIRS:
 	case WEIR__METADATA_RECORD__BODY_ANSWER:

@@ -75,6 +75,7 @@ enum err image_apply(struct image *im, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_HOST: return hosts_apply(&im->hosts, r->host);
 	case WEIR__METADATA_RECORD__BODY_JOIN_TOKEN:
 		return join_tokens_apply(&im->join_tokens, r->join_token);
+	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG: return ERR_NOT_FOUND;
 	case WEIR__METADATA_RECORD__BODY_BALANCER:
 		im->is_balancer_paused = r->balancer->is_paused;
 		im->is_balancer_applying = r->balancer->is_applying;
@@ -171,6 +172,7 @@ static enum err apply_broker(struct image *im, const Weir__BrokerRecord *r)
 	b->demoted_dirs = r->demoted_dirs;
 	b->hung_dirs = r->hung_dirs & r->demoted_dirs;
 	b->knows_mirrors = r->knows_mirrors;
+	b->has_store = r->has_store;
 	b->retention = retention_conf_read(r->retention);
 	set_endpoints(b, r->endpoints, r->n_endpoints);
 	set_log_dirs(b, r->log_dirs, r->n_log_dirs);

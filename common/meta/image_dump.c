@@ -183,6 +183,7 @@ static void dump_broker(struct dump *d, const struct image_broker *b)
 	r.lacked_dir = r.has_lacked_dir ? uuid_bytes(&b->lacked_dir) : r.lacked_dir;
 	r.has_assigns_dirs = r.assigns_dirs = b->assigns_dirs;
 	r.has_knows_mirrors = r.knows_mirrors = b->knows_mirrors;
+	r.has_has_store = r.has_store = b->has_store;
 	r.retention = retention_conf_write(&b->retention, &retention);
 	d->record.broker = &r;
 	emit(d, WEIR__METADATA_RECORD__BODY_BROKER);

@@ -223,6 +223,7 @@ static void write_registration(struct ctl_result *r, const Weir__RegisterBroker 
 	rec->rack = m->rack;
 	rec->retention = m->retention;
 	rec->has_knows_mirrors = rec->knows_mirrors = m->knows_mirrors;
+	rec->has_has_store = rec->has_store = m->has_store;
 	rec->has_assigns_dirs = rec->assigns_dirs = m->assigns_dirs;
 	rec->log_dirs = m->log_dirs;
 	rec->n_log_dirs = m->n_log_dirs;
