@@ -10,6 +10,8 @@
 #pragma once
 #include "common/meta/image.h"
 
+#define REMOTE_FORGET_WINDOW 8192 /* only garbage in so many first places can be forgotten */
+
 struct remote_segment {
 	uint64_t id;       /* the version that began its upload, above 32 random bits */
 	int64_t base, end; /* the object may have more records, which do not count */
@@ -23,6 +25,11 @@ struct remote_garbage {
 	bool is_abandoned; /* an upload that may still complete, so a purge does not advance it */
 };
 
+struct remote_pages { /* private: a list in pages that versions of a row share */
+	struct meta_rows *pages;
+	int32_t first, n; /* first: the unused places in the first page */
+};
+
 struct remote_log { /* a row of image.remote_logs, which is sorted by topic id and partition */
 	struct meta_row row;
 	struct uuid topic_id;
@@ -34,13 +41,14 @@ struct remote_log { /* a row of image.remote_logs, which is sorted by topic id a
 	int64_t bytes;      /* of the segments */
 	int32_t n_segments, n_garbage;
 	uint64_t upload_id;     /* begun and not committed; 0: none */
+	int64_t upload_keep_ms; /* for how long that upload stays garbage if it is abandoned */
 	uint64_t checkpoint_id; /* the newest object, if that is not a segment; or 0 */
 	uint32_t description;   /* a hash of the state that the newest object describes */
 	int64_t uploaded_ms;    /* when the last segment was committed, or the log was opened */
 	int64_t deleted_ms;     /* when its topic was deleted; 0: it exists */
 	int64_t trash_ms;       /* of a deleted topic: its own time in the trash; -1: the broker's */
 	struct str deleted_name;
-	struct meta_rows *segments, *garbage; /* use the functions below */
+	struct remote_pages segments, garbage; /* use the functions below */
 };
 
 const struct remote_log *remote_log_find(const struct image *, struct uuid topic_id,
@@ -49,6 +57,32 @@ struct remote_segment remote_log_get_segment(const struct remote_log *, int32_t 
 struct remote_garbage remote_log_get_garbage(const struct remote_log *, int32_t place); /* by due */
 /* Each returns the place of the first such segment, or n_segments. */
 int32_t remote_log_find_offset(const struct remote_log *, int64_t offset); /* end > offset */
-int32_t remote_log_find_epoch(const struct remote_log *, int32_t epoch); /* last_epoch > epoch */
+/* last_epoch > epoch.  A truncated segment's is unknown, so it counts as that of the next one, or
+ * as the highest: its index may then have no such epoch. */
+int32_t remote_log_find_epoch(const struct remote_log *, int32_t epoch);
 /* At `from` or later, with max_timestamp_ms >= timestamp_ms. */
 int32_t remote_log_find_time(const struct remote_log *, int32_t from, int64_t timestamp_ms);
+/* Returns its place within REMOTE_FORGET_WINDOW, or -1. */
+int32_t remote_log_find_garbage(const struct remote_log *, uint64_t id);
+/* The topic's row with the lowest partition number from `partition` on, or NULL. */
+const struct remote_log *remote_log_find_next(const struct image *, struct uuid topic_id,
+					      int32_t partition);
+#define REMOTE_LOGS_FOR(r, image, topic_id)                                                        \
+	for (const struct remote_log *r = remote_log_find_next(image, topic_id, 0); (r);           \
+	     (r) = remote_log_find_next(image, topic_id, (r)->partition + 1))
+
+/* The row is from a snapshot without segments and garbage, and has only their totals. */
+static inline bool remote_log_is_summary(const struct remote_log *r)
+{
+	return r->segments.n != r->n_segments || r->garbage.n != r->n_garbage;
+}
+
+/* A record that changes nothing.  It borrows from the row. */
+Weir__RemoteLogRecord remote_log_make_record(const struct remote_log *);
+must_check enum err remote_logs_apply(struct meta_rows **, const Weir__RemoteLogRecord *);
+void remote_logs_dump(const struct meta_rows *, bool with_segments,
+		      void (*each)(void *, const Weir__MetadataRecord *), void *arg);
+void remote_logs_check(const struct image *);
+/* As image_dump, but of remote logs only the totals. */
+void image_dump_summary(const struct image *, void (*each)(void *, const Weir__MetadataRecord *),
+			void *arg);
