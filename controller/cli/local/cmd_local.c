@@ -378,6 +378,8 @@ const struct cmd local_commands[] = {
 		     { "secure", 0, NULL,
 		       "require TLS and authentication; weir local env points to the "
 		       "administrator's credentials" },
+		     { "tiered", 0, NULL,
+		       "allow tiered storage, with a store in the cluster's directory" },
 		     { "config", 'c', "KEY=VALUE", "a config for every broker; may be repeated" },
 		     { "controller-config", 0, "KEY=VALUE",
 		       "a config for every controller; may be repeated" } } },

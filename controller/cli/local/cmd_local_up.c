@@ -260,6 +260,7 @@ static bool read_shape(struct local *l)
 	l->base_port = (int32_t)i64_min(base, UINT16_MAX + 1);
 	l->port_step = (int32_t)i64_min(step, UINT16_MAX + 1);
 	l->is_secure = cli_switch(l->cli, "secure");
+	l->is_tiered = cli_switch(l->cli, "tiered");
 	return true;
 }
 
@@ -309,6 +310,11 @@ static int prepare(struct local *l)
 					"%s already exists and is not secure: choose another "
 					"--name for a secure cluster",
 					l->dir);
+		if (!code && cli_switch(l->cli, "tiered") && !l->is_tiered)
+			code = cli_fail(l->cli, CLI_UNSAFE,
+					"%s already exists and was made without --tiered: choose "
+					"another --name",
+					l->dir);
 		if (!code)
 			code = grow(l);
 	} else {
@@ -316,6 +322,11 @@ static int prepare(struct local *l)
 			return CLI_USAGE;
 		if ((code = check_shape(l)))
 			return code;
+		if (l->is_tiered && access(local_get_store_dir(l), F_OK) == 0)
+			return cli_fail(l->cli, CLI_UNSAFE,
+					"%s already exists, and would be deleted with the cluster: "
+					"move it, or choose another --name or --dir",
+					local_get_store_dir(l));
 		choose_base(l);
 		if ((code = check_ports(l, true)))
 			return code;
@@ -603,6 +614,9 @@ static void print_welcome(struct local *l, int64_t controller_ms, int64_t broker
 	print_role(l, "brokers    ", true, brokers_ms);
 	local_console_print(l, where);
 	printf("data        %s\n", l->dir);
+	if (l->is_tiered)
+		printf("store       file://%s   for topics with remote.storage.enable=true\n",
+		       local_get_store_dir(l));
 	if (l->is_secure)
 		printf("clients     %s/client.properties, kcat.conf   for the user admin\n",
 		       local_secure_dir(l));

@@ -19,6 +19,11 @@ const char *local_marker(const struct local *l)
 	return arena_printf(&l->cli->mem, "%s/cluster.properties", l->dir).at;
 }
 
+const char *local_get_store_dir(const struct local *l)
+{
+	return arena_printf(&l->cli->mem, "%s/store", l->dir).at;
+}
+
 /* --dir, else --name, else WEIR_LOCAL_DIR (weir local env), else the cluster of the profile, else
  * the one called dev. */
 void local_init(struct local *l, struct cli *cli)
@@ -87,6 +92,7 @@ static int read_marker(struct local *l, const char *path)
 			"%d nodes in total), base.port= and port.step=, matching the nodes' files",
 			path, LOCAL_NODES_MAX);
 	l->is_secure = str_eq(properties_get(l->cli, text, "secure"), STR("true"));
+	l->is_tiered = str_eq(properties_get(l->cli, text, "tiered"), STR("true"));
 	local_layout(l);
 	return CLI_OK;
 }

@@ -5,6 +5,7 @@
  *   DIR/broker-1/{data/,broker.log,pid,console}
  *   DIR/controller-101/...             the same for controllers
  *   DIR/secure/...                     keys, where it was made with --secure
+ *   DIR/store/...                      the object store, where it was made with --tiered
  *
  * A pid file holds the pid and the process's start time; a signal is sent only to a process that
  * still has both, so a reused pid is never hit. */
@@ -40,6 +41,7 @@ struct local {
 	int32_t n_brokers, n_controllers, base_port, port_step;
 	bool has_console; /* local_console.h; set by local_init */
 	bool is_secure; /* local_secure.h */
+	bool is_tiered;
 	struct local_node nodes[LOCAL_NODES_MAX]; /* controllers, then brokers */
 	int n_nodes;
 	/* Runs in the child just before a node's program is executed; or NULL. */
@@ -54,6 +56,7 @@ must_check int local_open_any(struct local *); /* also what a first start that f
 bool local_exists(const struct local *);
 const char *local_marker(const struct local *); /* DIR/cluster.properties */
 const char *local_failed_marker(const struct local *); /* the same, when only logs are left */
+const char *local_get_store_dir(const struct local *);
 void local_layout(struct local *); /* nodes from the shape */
 /* Removes the nodes' files and the mark, so that there is no cluster any more, with or without the
  * logs.  What others have put there stays.  An exit code. */

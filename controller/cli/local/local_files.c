@@ -42,6 +42,11 @@ static bool write_config(struct text *t, struct local *l, const struct local_nod
 		text_printf(t, "%s%d@127.0.0.1:%d%s",
 			    i ? "," : "controller.quorum.voters=", l->nodes[i].id, l->nodes[i].port,
 			    i + 1 < l->n_controllers ? "" : "\n");
+	if (l->is_tiered && n->is_broker)
+		text_printf(t,
+			    "remote.log.storage.system.enable=true\nremote.storage.url=file://%s\n"
+			    "log.retention.check.interval.ms=1000\n",
+			    local_get_store_dir(l));
 	return write_overrides(t, l, n->is_broker ? "config" : "controller-config");
 }
 
@@ -50,9 +55,10 @@ static enum err write_mark(struct local *l)
 	return file_write_all(
 		local_marker(l),
 		arena_printf(&l->cli->mem,
-			     "brokers=%d\ncontrollers=%d\nbase.port=%d\nport.step=%d\n%s",
+			     "brokers=%d\ncontrollers=%d\nbase.port=%d\nport.step=%d\n%s%s",
 			     l->n_brokers, l->n_controllers, l->base_port, l->port_step,
-			     l->is_secure ? "secure=true\n" : ""));
+			     l->is_secure ? "secure=true\n" : "",
+			     l->is_tiered ? "tiered=true\n" : ""));
 }
 
 static int refuse(struct local *l, enum err e)
@@ -85,6 +91,8 @@ int local_files_make(struct local *l)
 		e = write_node(l, &l->nodes[i], (struct str){ t[i].at, t[i].n });
 	if (!e && l->is_secure)
 		e = local_secure_make(l);
+	if (!e && l->is_tiered)
+		e = dirs_make(local_get_store_dir(l));
 	return refuse(l, e ? e : write_mark(l));
 }
 

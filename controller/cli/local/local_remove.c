@@ -144,6 +144,8 @@ static int remove_data(struct local *l)
 		find_log_dirs(l, &l->nodes[i], &dirs);
 	if (l->is_secure)
 		add_tree(&dirs, (struct tree){ local_secure_dir(l), 0 });
+	if (l->is_tiered)
+		add_tree(&dirs, (struct tree){ local_get_store_dir(l), 0 });
 	for (int i = 0; i < dirs.n; i++)
 		find_trees(l->cli, dirs.v[i].path, &partitions);
 	if (partitions.n >= TREES_MIN)
