@@ -41,7 +41,7 @@ struct str tier_encode_index(const Weir__TierIndex *index, struct arena *mem)
 static bool has_valid_chunks(const Weir__TierRecords *r)
 {
 	size_t n = r->n_chunk_ends;
-	int64_t end = r->base, bytes = 0;
+	int64_t end = r->base_offset, bytes = 0;
 
 	if (n == 0 || r->n_chunk_bytes != n || r->n_chunk_max_timestamps != n ||
 	    r->n_chunk_crcs != n)
@@ -52,7 +52,7 @@ static bool has_valid_chunks(const Weir__TierRecords *r)
 		end = r->chunk_ends[i];
 		bytes += r->chunk_bytes[i];
 	}
-	return r->base >= 0 && end == r->end && bytes <= INT32_MAX;
+	return r->base_offset >= 0 && end == r->end && bytes <= INT32_MAX;
 }
 
 static bool is_sorted(const int64_t *values, size_t n)
@@ -130,7 +130,7 @@ struct tier_chunk tier_get_chunk(const Weir__TierRecords *r, int32_t place)
 	ASSERT(place >= 0 && (size_t)place < r->n_chunk_ends);
 	for (int32_t i = 0; i < place; i++)
 		at += r->chunk_bytes[i];
-	return (struct tier_chunk){ .base = place > 0 ? r->chunk_ends[place - 1] : r->base,
+	return (struct tier_chunk){ .base = place > 0 ? r->chunk_ends[place - 1] : r->base_offset,
 				    .end = r->chunk_ends[place],
 				    .range = { at, r->chunk_bytes[place] },
 				    .max_timestamp_ms = r->chunk_max_timestamps[place],
