@@ -43,6 +43,7 @@
 #include "broker/shard/trash/trash.h"
 #include "broker/share/leaders.h"
 #include "common/base/log.h"
+#include "common/env/store.h"
 #include "common/env/tls.h"
 
 static enum err listen_all(struct boot *, char *why, size_t cap);
@@ -70,6 +71,25 @@ enum err boot_conf_finish(struct boot *b, char *why, size_t cap)
 
 /* ---- start ----------------------------------------------------------------------------------- */
 
+/* A file for Apache Kafka enables tiered storage without a URL, and must still start. */
+static enum err open_object_store(struct boot *p, char *why, size_t cap)
+{
+	const struct tier_conf *tier = &p->conf.tier;
+	bool has_url = tier->store.url.n > 0;
+	struct text t;
+
+	if (tier->is_enabled != has_url)
+		log_warn("conf", "option ignored",
+			 F_Z("why",
+			     "tiered storage is off: it needs both "
+			     "remote.log.storage.system.enable=true and remote.storage.url"));
+	if (!tier->is_enabled || !has_url)
+		return ERR_OK;
+	text_init(&t, why, cap);
+	text_printf(&t, "cannot use remote.storage.url: ");
+	return p->open_store(&tier->store, &p->broker.object_store, &t);
+}
+
 /* The incarnation is drawn here: it is what tells this process from an earlier one with the same
  * id. */
 enum err boot_check(struct boot *p, struct env *const *env, int n_envs, char *why, size_t cap)
@@ -86,7 +106,7 @@ enum err boot_check(struct boot *p, struct env *const *env, int n_envs, char *wh
 	b->n_shards = n_envs;
 	b->incarnation = prng_uuid(&env[0]->prng);
 	e = secret_open(env[0], p->conf.secret_file, p->conf.secret_required, &p->secret, why, cap);
-	if (e || (e = boot_tls_open(p, why, cap)) ||
+	if (e || (e = boot_tls_open(p, why, cap)) || (e = open_object_store(p, why, cap)) ||
 	    (e = decoder_open(env[0], &p->conf.registry, p->create_http_client, &p->decoder, why,
 			      cap)))
 		return e;
@@ -204,6 +224,8 @@ static void stop_shards(void *arg)
 		b->shards[0]->env->peers->unlisten(p->listeners[i]);
 	http_server_stop(p->site);
 	decoder_stop(p->decoder);
+	if (b->object_store)
+		b->object_store->cancel(b->object_store);
 	client_watch_stop(p->client_watch);
 	telemetry_stop(b->telemetry);
 	boot_authn_stop(p);
@@ -265,6 +287,8 @@ void boot_free(struct boot *p, bool is_clean)
 	buckets_free(p->broker.buckets);
 	share_sessions_free(p->broker.share_sessions);
 	mirror_limits_free(p->broker.mirror_limits);
+	if (p->broker.object_store)
+		p->broker.object_store->destroy(p->broker.object_store);
 	boot_tls_close(p);
 	boot_authn_close(p);
 	if (p->broker.dirs)

@@ -18,6 +18,7 @@ struct coords;
 struct download_ops;
 struct http_server;
 struct ctllink;
+struct store;
 
 struct boot {
 	struct broker broker;
@@ -38,6 +39,8 @@ struct boot {
 	struct http_server *site; /* NULL: no http.listener */
 	http_client_create_fn *create_http_client; /* set by main */
 	struct decoder *decoder;                   /* NULL: no schema.registry.url */
+	/* Set by main.  The broker cancels and destroys the store. */
+	enum err (*open_store)(const struct store_conf *, struct store **out, struct text *why);
 	struct space *space;
 	struct client_watch *client_watch;
 	struct coords *coords[BROKER_SHARDS_MAX]; /* by shard */

@@ -29,6 +29,7 @@
 #include "common/net/loop.h"
 #include "common/net/sasl_provider.h"
 #include "common/net/service.h"
+#include "common/store/open.h"
 
 /* A broker that waits for its controllers, or catches up, may do so for hours. */
 #define READY_WITHIN_MS 30000
@@ -128,6 +129,7 @@ static int load_config(struct process *p, const struct server_arguments *a)
 	enum err e = options_file_load(p->boot.store, a, why, sizeof(why));
 
 	p->boot.create_http_client = net_http_client_create;
+	p->boot.open_store = store_open;
 	p->boot.broker.sasl_providers = &net_sasl_providers;
 	jaas_file_export_krb5_conf();
 	if (!e)

@@ -7,6 +7,7 @@
 
 #include "broker/core/partition/replica_selector.h"
 #include "common/base/text.h"
+#include "common/env/store_options.h"
 #include "common/meta/config/group_conf.h"
 
 #define AT(field) offsetof(struct broker_conf, field)
@@ -382,6 +383,7 @@ int broker_conf_rows(struct conf_row out[BROKER_ROWS_MAX])
 	memcpy(out, rows, sizeof(rows));
 	n += dynamic_conf_broker_rows(out + n, AT(dynamic));
 	n += topic_conf_broker_rows(out + n, AT(topic));
+	n += store_options_get_rows(out + n, AT(tier.store));
 	n += tls_conf_rows(out + n, AT(tls));
 	n += sasl_conf_rows(out + n, AT(sasl));
 	ASSERT(n <= BROKER_ROWS_MAX);
