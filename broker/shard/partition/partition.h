@@ -82,6 +82,8 @@ struct discarding {               /* the jobs of discard.h; zeroed at first */
 	bool is_cutting;          /* a struct discard_cut is queued or running */
 	bool is_adoption_due;     /* metadata waits for it, or for a rebuild (partition_adopt.c) */
 	bool is_retaining, is_retention_due; /* tasks/retention.c */
+	bool awaits_restart;                 /* at the end of its remote log (tier/local_log.h) */
+	int64_t leader_start; /* the log start rises to it when the remote log allows; 0: none */
 };
 
 struct rebuilding { /* of the producers; owned by partition_rebuild.c */
