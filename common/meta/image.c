@@ -65,6 +65,7 @@ void image_put(struct image *im)
 	meta_rows_put(im->groups);
 	meta_rows_put(im->subscriptions);
 	meta_rows_put(im->deleted_cuts);
+	meta_rows_put(im->remote_logs);
 	meta_rows_put(im->users);
 	meta_rows_put(im->acls);
 	meta_rows_put(im->quotas);
@@ -105,6 +106,7 @@ struct image *image_clone(struct image *from)
 	im->groups = meta_rows_get(from->groups);
 	im->subscriptions = meta_rows_get(from->subscriptions);
 	im->deleted_cuts = meta_rows_get(from->deleted_cuts);
+	im->remote_logs = meta_rows_get(from->remote_logs);
 	im->users = meta_rows_get(from->users);
 	im->acls = meta_rows_get(from->acls);
 	im->quotas = meta_rows_get(from->quotas);

@@ -12,6 +12,7 @@
 #include "common/meta/deleted_cuts.h"
 #include "common/meta/image_priv.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/remote_log.h"
 #include "common/meta/replica_dirs.h"
 #include "common/meta/config/retention_conf.h"
 #include "common/meta/security/hosts.h"
@@ -75,7 +76,8 @@ enum err image_apply(struct image *im, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_HOST: return hosts_apply(&im->hosts, r->host);
 	case WEIR__METADATA_RECORD__BODY_JOIN_TOKEN:
 		return join_tokens_apply(&im->join_tokens, r->join_token);
-	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG: return ERR_NOT_FOUND;
+	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG:
+		return remote_logs_apply(&im->remote_logs, r->remote_log);
 	case WEIR__METADATA_RECORD__BODY_BALANCER:
 		im->is_balancer_paused = r->balancer->is_paused;
 		im->is_balancer_applying = r->balancer->is_applying;

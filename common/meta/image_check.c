@@ -4,6 +4,7 @@
  * every record.  The cost is linear in the state. */
 #include "common/meta/image_priv.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/remote_log.h"
 
 static bool unique(const struct image_ids *ids)
 {
@@ -69,8 +70,29 @@ static void check_mirroring(const struct image *im, const struct image_topic *t)
 		ASSERT(!image_partition(t, i)->mirroring.is_copy || mirror_topic_is_read_only(t));
 }
 
+static void check_remote_log(const struct remote_log *r)
+{
+	int64_t end = r->start, bytes = 0;
+
+	ASSERT(!remote_log_is_summary(r));
+	ASSERT(r->is_open || (r->n_segments == 0 && r->upload_id == 0 && r->checkpoint_id == 0));
+	for (int32_t i = 0; i < r->n_segments; i++) {
+		struct remote_segment s = remote_log_get_segment(r, i);
+
+		ASSERT((i == 0 ? s.base <= end : s.base == end) && s.end > end);
+		end = s.end;
+		bytes += s.bytes;
+	}
+	ASSERT(end == r->end && bytes == r->bytes);
+	for (int32_t i = 1; i < r->n_garbage; i++)
+		ASSERT(remote_log_get_garbage(r, i - 1).due_ms <=
+		       remote_log_get_garbage(r, i).due_ms);
+}
+
 void image_check(const struct image *im)
 {
+	for (int32_t i = 0; i < meta_rows_n(im->remote_logs); i++)
+		check_remote_log(meta_rows_at(im->remote_logs, i));
 	for (int32_t i = 0; i < im->n_brokers; i++) {
 		ASSERT(i == 0 || im->brokers[i - 1]->id < im->brokers[i]->id);
 		ASSERT(im->brokers[i]->epoch >= 0);

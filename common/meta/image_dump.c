@@ -8,6 +8,7 @@
 #include "common/meta/deleted_cuts.h"
 #include "common/meta/image_priv.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/remote_log.h"
 #include "common/meta/config/retention_conf.h"
 #include "common/meta/security/hosts.h"
 
@@ -55,8 +56,8 @@ static void dump_balancer(struct dump *d, const struct image *im)
 }
 
 /* Configs before brokers and topics' configs after their topic: the order image_apply accepts. */
-void image_dump(const struct image *im, void (*each)(void *, const Weir__MetadataRecord *),
-		void *arg)
+static void dump_image(const struct image *im, bool with_segments,
+		       void (*each)(void *, const Weir__MetadataRecord *), void *arg)
 {
 	struct dump d = { each, arg, WEIR__METADATA_RECORD__INIT };
 
@@ -110,6 +111,19 @@ void image_dump(const struct image *im, void (*each)(void *, const Weir__Metadat
 	dump_quotas(&d, im->quotas);
 	dump_delegations(&d, im->delegations);
 	dump_hosts(&d, im);
+	remote_logs_dump(im->remote_logs, with_segments, each, arg);
+}
+
+void image_dump(const struct image *im, void (*each)(void *, const Weir__MetadataRecord *),
+		void *arg)
+{
+	dump_image(im, true, each, arg);
+}
+
+void image_dump_summary(const struct image *im, void (*each)(void *, const Weir__MetadataRecord *),
+			void *arg)
+{
+	dump_image(im, false, each, arg);
 }
 
 static void dump_voters(struct dump *d, const struct image *im)

@@ -82,7 +82,6 @@ Weir__RemoteLogRecord remote_log_make_record(const struct remote_log *);
 must_check enum err remote_logs_apply(struct meta_rows **, const Weir__RemoteLogRecord *);
 void remote_logs_dump(const struct meta_rows *, bool with_segments,
 		      void (*each)(void *, const Weir__MetadataRecord *), void *arg);
-void remote_logs_check(const struct image *);
 /* As image_dump, but of remote logs only the totals. */
 void image_dump_summary(const struct image *, void (*each)(void *, const Weir__MetadataRecord *),
 			void *arg);
