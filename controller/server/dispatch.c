@@ -167,6 +167,8 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_TRANSFER_LEADER: return quorum_call;
 	case WEIR__REQUEST__BODY_UNREGISTER_CONTROLLER: return unregister_controller;
 	case WEIR__REQUEST__BODY_SEARCH_AUDIT: return session_audit_search;
+	case WEIR__REQUEST__BODY_ALTER_TIER:
+	case WEIR__REQUEST__BODY_PURGE_TIER:
 	case WEIR__REQUEST__BODY_TRASH:
 	case WEIR__REQUEST__BODY_READ_KNOWN:
 	case WEIR__REQUEST__BODY_DESCRIBE_LAG:
