@@ -340,6 +340,7 @@ static void send_register(struct ctllink *l)
 	}
 	in.has_handles_envelopes = in.handles_envelopes = l->ctl.on_envelope != NULL;
 	in.has_knows_mirrors = in.knows_mirrors = true;
+	in.has_has_store = in.has_store = l->broker->object_store != NULL;
 	in.has_assigns_dirs = in.assigns_dirs = true;
 	in.dir_epochs = epochs;
 	in.n_dir_epochs = l->broker_epoch < 0 ? in.n_log_dirs : 0;

@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "common/base/uuid_pb.h"
+#include "common/meta/remote_log.h"
 #include "common/meta/config/dynamic_conf.h"
 #include "common/meta/config/group_conf.h"
 #include "common/meta/config/topic_conf.h"
@@ -158,11 +159,11 @@ static void put_real(struct summary *s, struct field f, double x)
 
 static void put_uuid(struct summary *s, struct field f, struct uuid id)
 {
-	const struct image_topic *t = s->image ? image_topic_by_id(s->image, id) : NULL;
+	struct str name = s->image ? remote_logs_get_topic_name(s->image, id) : (struct str){ 0 };
 	char text[UUID_TEXT];
 
-	if (t)
-		audit_add_resource(s->event, "topics/", t->name);
+	if (!str_null(name))
+		audit_add_resource(s->event, "topics/", name);
 	uuid_text(id, text);
 	if (!uuid_is_zero(id))
 		json_str(&s->json, f.key, str_of(text));

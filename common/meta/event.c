@@ -38,6 +38,7 @@ static bool tell_delegation(struct telling *, const Weir__DelegationRecord *);
 static bool tell_mirror(struct telling *, const Weir__MirrorRecord *);
 static bool tell_mirror_topic(struct telling *, const Weir__MirrorTopicRecord *);
 static bool tell_balancer(struct telling *, const Weir__BalancerRecord *);
+static bool describe_remote_log(struct telling *, const Weir__RemoteLogRecord *);
 static bool tell(struct telling *, const Weir__MetadataRecord *);
 
 #define SAY(t, ...) (arena_printf((t)->mem, __VA_ARGS__).at)
@@ -120,7 +121,7 @@ static bool tell(struct telling *t, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_BALANCER: return tell_balancer(t, r->balancer);
 	case WEIR__METADATA_RECORD__BODY_HOST: return describe_host(t, r->host);
 	case WEIR__METADATA_RECORD__BODY_JOIN_TOKEN: return describe_join_token(t, r->join_token);
-	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG:
+	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG: return describe_remote_log(t, r->remote_log);
 	case WEIR__METADATA_RECORD__BODY_PRODUCER_IDS:
 	case WEIR__METADATA_RECORD__BODY_REPLICA_DIRS:
 	case WEIR__METADATA_RECORD__BODY_ANSWER:
@@ -435,5 +436,20 @@ static bool tell_balancer(struct telling *t, const Weir__BalancerRecord *r)
 			 : t->before->is_balancer_applying || r->reason
 				 ? "no longer applies its plan"
 				 : "follows balancer.mode";
+	return true;
+}
+
+/* Uploads and retention are too frequent to be events. */
+static bool describe_remote_log(struct telling *t, const Weir__RemoteLogRecord *m)
+{
+	if (!m->reason)
+		return false;
+	(void)find(t, &m->topic_id, m->partition);
+	if (m->deleted_name) {
+		t->out->topic = arena_str(t->mem, str_of(m->deleted_name));
+		t->out->subject = SAY(t, "%s-%d", m->deleted_name, m->partition);
+	}
+	t->out->type = "partition";
+	t->out->change = SAY(t, "remote log %s", m->reason);
 	return true;
 }

@@ -104,6 +104,39 @@ int32_t remote_log_find_garbage(const struct remote_log *r, uint64_t id)
 	return -1;
 }
 
+int32_t remote_log_find_due(const struct remote_log *r, int64_t time_ms)
+{
+	return find_above(&r->garbage, get_due, time_ms);
+}
+
+struct str remote_logs_get_topic_name(const struct image *im, struct uuid topic_id)
+{
+	const struct image_topic *t = image_topic_by_id(im, topic_id);
+	const struct remote_log *r = remote_log_find_next(im, topic_id, 0);
+
+	return t ? t->name : r ? r->deleted_name : (struct str){ 0 };
+}
+
+int64_t remote_logs_count_segments(const struct image *im)
+{
+	int64_t n = 0;
+
+	for (int32_t i = 0; i < meta_rows_n(im->remote_logs); i++)
+		n += ((const struct remote_log *)meta_rows_at(im->remote_logs, i))->n_segments;
+	return n;
+}
+
+uint64_t remote_logs_get_store_id(const struct image *im)
+{
+	for (int32_t i = 0; i < meta_rows_n(im->remote_logs); i++) {
+		const struct remote_log *r = meta_rows_at(im->remote_logs, i);
+
+		if (r->is_open || r->n_garbage > 0)
+			return r->store_id;
+	}
+	return 0;
+}
+
 static void clear_row(struct meta_row *row)
 {
 	struct remote_log *r = (struct remote_log *)row;
@@ -181,7 +214,7 @@ static bool append_segments(struct remote_log *r, const Weir__RemoteLogRecord *m
 /* Returns the first of n new places. */
 static int32_t insert_garbage(struct remote_log *r, int64_t due_ms, int32_t n)
 {
-	int32_t place = find_above(&r->garbage, get_due, due_ms);
+	int32_t place = remote_log_find_due(r, due_ms);
 
 	remote_pages_insert(&r->garbage, place, n);
 	return place;

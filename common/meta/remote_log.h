@@ -10,6 +10,7 @@
 #pragma once
 #include "common/meta/image.h"
 
+#define REMOTE_SEGMENTS_MAX 4000000 /* of a cluster: about 100 MB in a snapshot */
 #define REMOTE_FORGET_WINDOW 8192 /* only garbage in so many first places can be forgotten */
 
 struct remote_segment {
@@ -62,6 +63,7 @@ int32_t remote_log_find_offset(const struct remote_log *, int64_t offset); /* en
 int32_t remote_log_find_epoch(const struct remote_log *, int32_t epoch);
 /* At `from` or later, with max_timestamp_ms >= timestamp_ms. */
 int32_t remote_log_find_time(const struct remote_log *, int32_t from, int64_t timestamp_ms);
+int32_t remote_log_find_due(const struct remote_log *, int64_t time_ms); /* garbage due later */
 /* Returns its place within REMOTE_FORGET_WINDOW, or -1. */
 int32_t remote_log_find_garbage(const struct remote_log *, uint64_t id);
 /* The topic's row with the lowest partition number from `partition` on, or NULL. */
@@ -70,6 +72,16 @@ const struct remote_log *remote_log_find_next(const struct image *, struct uuid 
 #define REMOTE_LOGS_FOR(r, image, topic_id)                                                        \
 	for (const struct remote_log *r = remote_log_find_next(image, topic_id, 0); (r);           \
 	     (r) = remote_log_find_next(image, topic_id, (r)->partition + 1))
+
+/* Of an existing topic, or of a deleted one with remote logs; else null.  It ends in a NUL. */
+struct str remote_logs_get_topic_name(const struct image *, struct uuid topic_id);
+int64_t remote_logs_count_segments(const struct image *);
+/* That of the rows which are open or have garbage; 0: there is none, so no store is needed. */
+uint64_t remote_logs_get_store_id(const struct image *);
+static inline bool remote_logs_are_in_use(const struct image *im)
+{
+	return remote_logs_get_store_id(im) != 0;
+}
 
 /* The row is from a snapshot without segments and garbage, and has only their totals. */
 static inline bool remote_log_is_summary(const struct remote_log *r)

@@ -13,6 +13,7 @@
 #include "controller/core/ctl_demote.h"
 #include "controller/core/ctl_dirs.h"
 #include "controller/core/ctl_mirror.h"
+#include "controller/core/ctl_tier.h"
 #include "controller/core/decide.h"
 
 #define RECORD_OVERHEAD 64 /* of each in the log: its head, and the time */
@@ -53,6 +54,8 @@ static void (*const families[])(struct ctl_result *, const struct ctl_cmd *) = {
 	[CTL_ALTER_MIRROR] = decide_alter_mirror,
 	[CTL_ALTER_MIRROR_TOPICS] = decide_alter_mirror_topics,
 	[CTL_SYNC_MIRROR] = decide_sync_mirror,
+	[CTL_ALTER_TIER] = decide_alter_tier,
+	[CTL_PURGE_TIER] = decide_purge_tier,
 	[CTL_ALTER_BALANCER] = decide_alter_balancer,
 	[CTL_BALANCE] = decide_balance,
 	[CTL_REBALANCE] = decide_rebalance,

@@ -70,6 +70,8 @@ enum ctl_kind {
 	CTL_ALTER_MIRROR,
 	CTL_ALTER_MIRROR_TOPICS,
 	CTL_SYNC_MIRROR,
+	CTL_ALTER_TIER,
+	CTL_PURGE_TIER,
 	CTL_ALTER_BALANCER,
 	CTL_BALANCE,             /* the balancer begins and cancels moves */
 	CTL_REBALANCE,           /* timer: give leadership back to preferred replicas */
@@ -91,13 +93,14 @@ struct ctl_cmd {
 	uint64_t seed;                           /* for topic ids and placement */
 	bool is_check;                           /* decided, answered and forgotten */
 	int64_t wall_ms; /* the controller's, for expiry times and deadlines; 0: not known */
+	int64_t cluster_ms; /* by the cluster's clock; set only where remote logs may change */
 	/* Brokers that are away or restarting, but not for long: while one of them is the last in
 	 * an ISR, nobody else is elected in its place, even where the topic would allow it. */
 	const int32_t *awaited;
 	int32_t n_awaited;
 	const int32_t *unreachable; /* brokers that no other broker reaches */
 	int32_t n_unreachable;
-	/* Why the voters cannot be trusted to keep a first mirror; NULL: they can. */
+	/* Why the voters cannot be trusted to keep a first mirror or remote log; NULL: they can. */
 	const char *old_voter;
 	union {
 		struct {
@@ -144,6 +147,11 @@ struct ctl_cmd {
 		const Weir__AlterMirror *alter_mirror;
 		const Weir__AlterMirrorTopics *alter_mirror_topics;
 		const Weir__SyncMirror *sync_mirror;
+		struct {
+			const Weir__AlterTier *m;
+			int64_t n_segments; /* in all remote logs */
+		} tier;
+		const Weir__PurgeTier *purge_tier;
 		const Weir__AlterBalancer *alter_balancer;
 		struct balance_orders *orders;
 		const struct bypass *bypass;

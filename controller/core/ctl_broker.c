@@ -17,6 +17,7 @@
 
 #include "common/base/uuid_pb.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/remote_log.h"
 #include "common/meta/replica_dirs.h"
 #include "common/meta/config/retention_conf.h"
 #include "controller/core/ctl_dirs.h"
@@ -144,6 +145,15 @@ static bool check_registration(struct ctl_result *r, const struct ctl_cmd *cmd)
 		       m->id);
 		return false;
 	}
+	if (!m->has_store && remote_logs_are_in_use(r->ctl->image)) {
+		refuse(r, KERR_INVALID_REGISTRATION,
+		       "broker %d has no tiered storage, and this cluster keeps records in an "
+		       "object "
+		       "store: upgrade it if it is older, and give it the other brokers' "
+		       "remote.log.storage.system.enable and remote.storage.url",
+		       m->id);
+		return false;
+	}
 	return check_listeners(r, m) && check_dirs(r, m);
 }
 
@@ -263,7 +273,7 @@ static bool is_unchanged(const Weir__RegisterBroker *m, const struct image_broke
 	struct uuid dir;
 
 	if (!retention_conf_equal(&retention, &b->retention) ||
-	    (m->assigns_dirs != 0) != b->assigns_dirs ||
+	    (m->assigns_dirs != 0) != b->assigns_dirs || (m->has_store != 0) != b->has_store ||
 	    (m->knows_mirrors != 0) != b->knows_mirrors)
 		return false;
 	if (m->n_endpoints != (size_t)b->n_endpoints || m->n_log_dirs != (size_t)b->n_log_dirs ||

@@ -15,6 +15,7 @@
 #include "common/meta/config/tls_options.h"
 #include "controller/core/ctl_internal.h"
 #include "controller/core/ctl_mirror.h"
+#include "controller/core/ctl_tier.h"
 #include "controller/core/decide.h"
 
 /* There are some forty topic configs; the rest is room for brokers' own. */
@@ -448,6 +449,19 @@ static struct kerr_why check_copied_configs(const struct edit *e)
 	return why;
 }
 
+static struct kerr_why check_tiering(const struct edit *e)
+{
+	struct topic_conf conf;
+
+	if (e->topic == NULL)
+		return (struct kerr_why){ KERR_NONE, NULL };
+	topic_conf_of(&e->r->ctl->options->topic, view(e->r), -1, NULL, &conf);
+	for (int32_t i = 0; i < e->n; i++)
+		if (!str_null(e->v[i].value))
+			topic_conf_set(&conf, e->v[i].name, e->v[i].value);
+	return check_tier_configs(e->r, e->topic, &conf);
+}
+
 /* Allowing unclean elections is acted on at once, as in Kafka: that is why it was set; and so is
  * another min.insync.replicas, before a leader hears of it. */
 static struct kerr_why finish(struct edit *e)
@@ -463,6 +477,7 @@ static struct kerr_why finish(struct edit *e)
 	topic_conf_of(fixed, view(e->r), -1, e->topic, &was);
 	if ((why = check_effects(e)).code != KERR_NONE ||
 	    (why = check_edit(e, was)).code != KERR_NONE ||
+	    (why = check_tiering(e)).code != KERR_NONE ||
 	    (why = check_required_configs(e)).code != KERR_NONE ||
 	    (why = check_copied_configs(e)).code != KERR_NONE)
 		return why;
@@ -539,12 +554,13 @@ static bool may_keep(const struct edit *e, const struct override *o, const char 
 static struct kerr_why check_effects(const struct edit *e)
 {
 	for (const struct override *o = e->v; o != e->v + e->n && !is_of_cluster(e); o++) {
+		struct kerr_why why;
 		const char *wrong;
 
 		if (!o->is_touched || str_null(o->value) || is_carried_over(e, o))
 			continue;
-		if (e->topic != NULL && (wrong = kafka_option_refuse_for_topic(o->name, o->value)))
-			return WHY(KERR_INVALID_CONFIG, "%s", wrong);
+		if (e->topic != NULL && (why = check_tier_switch(e->r, o->name, o->value)).code)
+			return why;
 		if (e->topic == NULL && (wrong = kafka_option_refuse_for_broker(o->name)))
 			return WHY(KERR_INVALID_CONFIG, "%.*s: %s", (int)o->name.n, o->name.at,
 				   wrong);
@@ -676,8 +692,7 @@ char *config_warning(struct ctl_result *r, const struct topic_conf *c, int32_t r
 		const char *excuse;
 		char tmp[32];
 
-		if (row->is_idle &&
-		    (excuse = topic_conf_explain_idle(str_of(row->name),
+		if ((excuse = topic_conf_explain_idle(r->ctl->image, str_of(row->name),
 						      topic_conf_text(c, row, tmp, sizeof(tmp)))))
 			return zprintf(r, "%s is kept, but has no effect: %s", row->name, excuse);
 	}

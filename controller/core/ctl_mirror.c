@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "common/meta/topic_names.h"
 #include "controller/core/ctl_cuts.h"
+#include "controller/core/ctl_tier.h"
 
 #define ADDRESS_MAX (NAME_MAX + 8)
 
@@ -96,6 +97,9 @@ void emit_mirroring(struct ctl_result *r, const struct image_topic *t, int32_t p
 {
 	Weir__PartitionChangeRecord *m = arena_must(r->arena, sizeof(*m));
 
+	if (to && to->has_truncation &&
+	    to->order_epoch > image_partition(t, partition)->mirroring.order_epoch)
+		emit_remote_truncation(r, t, partition, to->truncate_offset);
 	weir__partition_change_record__init(m);
 	m->topic_id = uuid_dup(r, t->id);
 	m->partition = partition;

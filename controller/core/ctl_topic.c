@@ -15,8 +15,9 @@
 #include "controller/core/ctl_cuts.h"
 #include "controller/core/ctl_internal.h"
 #include "controller/core/ctl_mirror.h"
+#include "controller/core/ctl_tier.h"
 #include "controller/core/decide.h"
-#include "common/meta/config/kafka_options.h"
+#include "common/meta/remote_log.h"
 #include "common/meta/restoring.h"
 #include "common/meta/topic_names.h"
 
@@ -83,14 +84,21 @@ static void only_validate(struct ctl_result *r, bool yes)
  * does not pass here. */
 static struct kerr_why check_effects(struct ctl_result *r, const Weir__CreateTopic *m)
 {
-	const char *wrong = NULL;
+	struct topic_conf conf;
+	struct kerr_why w;
 
-	if (m->restored || find_requested_config(m, RESTORE_CONFIG))
+	if (m->restored || find_requested_config(m, RESTORE_CONFIG) ||
+	    !find_requested_config(m, "remote.storage.enable"))
 		return fine;
-	for (size_t i = 0; i < m->n_configs && !wrong; i++)
-		wrong = kafka_option_refuse_for_topic(str_of(m->configs[i]->name),
-						      str_of(m->configs[i]->value));
-	return wrong ? WHY(KERR_INVALID_CONFIG, "%s", wrong) : fine;
+	topic_conf_of(&r->ctl->options->topic, r->ctl->image, -1, NULL, &conf);
+	w = check_configs(r, m->configs, m->n_configs);
+	for (size_t i = 0; i < m->n_configs && w.code == KERR_NONE; i++) {
+		struct str name = str_of(m->configs[i]->name), value = str_of(m->configs[i]->value);
+
+		topic_conf_set(&conf, name, value);
+		w = check_tier_switch(r, name, value);
+	}
+	return w.code == KERR_NONE ? check_tier_configs(r, NULL, &conf) : w;
 }
 
 /* A name asked for twice is refused both times, as Kafka does: nobody can tell which was meant. */
@@ -173,6 +181,7 @@ struct kerr_why create_topic(struct ctl_result *r, const Weir__CreateTopic *m, s
 	 * "no id" in requests. */
 	while (image_topic_by_id(view(r), id) != NULL || uuid_is_zero(id))
 		id = prng_uuid(prng);
+	emit_remote_undeletion(r, id);
 	topic = emit_topic(r);
 	topic->name = zdup(r, str_of(m->name));
 	topic->id = uuid_dup(r, id);
@@ -206,6 +215,9 @@ static struct kerr_why check_restored(struct ctl_result *r, const struct plan *p
 	if ((other = image_topic_by_id(view(r), *id)) != NULL)
 		return WHY(KERR_TOPIC_ALREADY_EXISTS, "It was restored already, as '%.*s'.",
 			   (int)other->name.n, other->name.at);
+	if (remote_log_find_next(r->ctl->image, *id, plan->n))
+		return WHY(KERR_INVALID_PARTITIONS,
+			   "The topic has more than %d partitions in tiered storage.", plan->n);
 	if (m->n_copied_ends > 0 && (old = explain_old_node(r)) != NULL)
 		return WHY(KERR_UNSUPPORTED_VERSION, "The topic was a mirror's copy, and %s.", old);
 	for (int32_t i = 0; i < plan->n; i++)
@@ -579,6 +591,7 @@ void emit_topic_remove(struct ctl_result *r, const struct image_topic *t)
 	*m = (Weir__TopicRemoveRecord)WEIR__TOPIC_REMOVE_RECORD__INIT;
 	m->id = uuid_dup(r, t->id);
 	emit(r, WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE)->topic_remove = m;
+	emit_remote_deletion(r, t);
 }
 
 /* ---- grow ------------------------------------------------------------------------------------ */

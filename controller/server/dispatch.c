@@ -8,6 +8,7 @@
 #include "common/base/text.h"
 #include "common/env/tls.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/remote_log.h"
 #include "common/wire/kerr.h"
 #include "controller/server/balancer/balancer.h"
 #include "controller/server/balancer/load_store.h"
@@ -98,6 +99,14 @@ static void session_call(void *arg, struct rpc *rpc, uint64_t id, const Protobuf
 		node_resign(n);
 }
 
+static bool is_too_old(const struct node *n, int32_t id, struct text *why)
+{
+	return (mirrors_are_in_use(n->ctl.image) &&
+		!quorum_knows(n->quorum, id, QUORUM_MIRRORS, why)) ||
+	       (remote_logs_are_in_use(n->ctl.image) &&
+		!quorum_knows(n->quorum, id, QUORUM_REMOTE_LOGS, why));
+}
+
 static void quorum_call(struct session *s, uint64_t id, const Weir__Request *q)
 {
 	struct ctl_cmd cmd = { 0 };
@@ -107,8 +116,7 @@ static void quorum_call(struct session *s, uint64_t id, const Weir__Request *q)
 	text_init(&t, why, sizeof(why));
 	if (q->body_case == WEIR__REQUEST__BODY_ADD_VOTER &&
 	    quorum_hears_of(s->node->quorum, q->add_voter->id) &&
-	    !quorum_knows_mirrors(s->node->quorum, q->add_voter->id, &t) &&
-	    mirrors_are_in_use(s->node->ctl.image)) {
+	    is_too_old(s->node, q->add_voter->id, &t)) {
 		node_reply_error(s->rpc, id, KERR_INVALID_REQUEST, why);
 		return;
 	}
@@ -152,11 +160,13 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_ALTER_QUOTAS:
 	case WEIR__REQUEST__BODY_ALTER_BALANCER:
 	case WEIR__REQUEST__BODY_ALTER_HOSTS:
+	case WEIR__REQUEST__BODY_PURGE_TIER:
 	case WEIR__REQUEST__BODY_UPDATE_FEATURES: return rpc_admin_call;
 	case WEIR__REQUEST__BODY_DESCRIBE_BALANCER: return balancer_describe_call;
 	case WEIR__REQUEST__BODY_ALTER_MIRROR:
 	case WEIR__REQUEST__BODY_ALTER_MIRROR_TOPICS:
 	case WEIR__REQUEST__BODY_SYNC_MIRROR: return rpc_mirror_call;
+	case WEIR__REQUEST__BODY_ALTER_TIER: return rpc_tier_call;
 	case WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER:
 	case WEIR__REQUEST__BODY_DESCRIBE_HOSTS:
 	case WEIR__REQUEST__BODY_READ_LOG:
@@ -167,8 +177,6 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_TRANSFER_LEADER: return quorum_call;
 	case WEIR__REQUEST__BODY_UNREGISTER_CONTROLLER: return unregister_controller;
 	case WEIR__REQUEST__BODY_SEARCH_AUDIT: return session_audit_search;
-	case WEIR__REQUEST__BODY_ALTER_TIER:
-	case WEIR__REQUEST__BODY_PURGE_TIER:
 	case WEIR__REQUEST__BODY_TRASH:
 	case WEIR__REQUEST__BODY_READ_KNOWN:
 	case WEIR__REQUEST__BODY_DESCRIBE_LAG:

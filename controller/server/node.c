@@ -125,6 +125,15 @@ void node_free(struct node *n)
 
 /* ---- submit ---------------------------------------------------------------------------------- */
 
+/* In doubt the later time, which keeps objects longer. */
+static int64_t get_cluster_ms(struct node *n)
+{
+	Weir__ClusterTime time;
+
+	clocks_tell_time(n, &time);
+	return time.is_confirmed ? time.wall_ms : i64_max(time.wall_ms, env_wall_ms(n->env));
+}
+
 /* The one way in: brokers, the CLI and our own timers all come through here, one
  * after the other. */
 int32_t node_submit(struct node *n, const struct ctl_cmd *cmd, const struct asked_by *by)
@@ -143,6 +152,8 @@ int32_t node_submit(struct node *n, const struct ctl_cmd *cmd, const struct aske
 	arena_init(&p->arena, REPLY_ARENA_MAX);
 	ctl_result_init(&p->result, &p->arena);
 	links_await(n, &p->arena, cmd, &awaiting);
+	if (cmd->wall_ms && (n->ctl.image->remote_logs || cmd->kind == CTL_ALTER_TIER))
+		awaiting.cluster_ms = get_cluster_ms(n);
 	ctl_decide(&n->ctl, &awaiting, &p->result);
 	code = p->result.status.code;
 	if (cmd->kind == CTL_REGISTER && code != KERR_NONE)
@@ -174,13 +185,22 @@ static void on_kick(struct nudge *kick)
 		node_release(n, n->stable->offset);
 }
 
+/* The change of a remote log stays with the deletion or truncation that it belongs to. */
+static size_t get_batch_limit(const Weir__MetadataRecord *last, const Weir__MetadataRecord *next)
+{
+	bool is_bound = last->body_case == WEIR__METADATA_RECORD__BODY_REMOTE_LOG ||
+			next->body_case == WEIR__METADATA_RECORD__BODY_REMOTE_LOG;
+
+	return is_bound ? CTL_WHOLE_BYTES_MAX : BATCH_BYTES;
+}
+
 /* So many as followers can be sent well in one frame. */
 static int32_t batch_of(Weir__MetadataRecord *const *v, int32_t count)
 {
 	size_t bytes = 0;
 	int32_t n = 0;
 
-	while (n < count && (n == 0 || bytes < BATCH_BYTES))
+	while (n < count && (n == 0 || bytes < get_batch_limit(v[n - 1], v[n])))
 		bytes += MLOG_ENTRY + weir__metadata_record__get_packed_size(v[n++]);
 	return n;
 }
@@ -204,6 +224,7 @@ static void sign(Weir__MetadataRecord *m, struct who by)
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
 	case WEIR__METADATA_RECORD__BODY_HOST:
 	case WEIR__METADATA_RECORD__BODY_JOIN_TOKEN:
+	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG:
 	case WEIR__METADATA_RECORD__BODY_DELEGATION:
 		m->by = (char *)(uintptr_t)by.principal.at;
 		m->by_host = (char *)(uintptr_t)by.host.at;

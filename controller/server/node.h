@@ -78,6 +78,7 @@ struct node {
 	int64_t started_us, n_unclean;
 	struct node_counters tally;
 	struct node_clocks clocks;
+	int64_t n_remote_segments, recount_segments_ms; /* rpc_tier.c */
 	struct broker_disks *disks;              /* broker_disks.h; NULL unless it is active */
 	struct load_store *loads;                /* balancer/; NULL unless it is active */
 	struct balancer *balancer;               /* balancer/; NULL until it is first active */
@@ -156,6 +157,7 @@ void node_on_leaving(void *node);
 void rpc_broker_call(struct session *, uint64_t id, const Weir__Request *);
 void rpc_admin_call(struct session *, uint64_t id, const Weir__Request *);
 void rpc_service_call(struct session *, uint64_t id, const Weir__Request *);
+void rpc_tier_call(struct session *, uint64_t id, const Weir__Request *);
 void rpc_mirror_call(struct session *, uint64_t id, const Weir__Request *);
 void rpc_describe_call(struct session *, uint64_t id, const Weir__Request *);
 void node_forget_reads(void *node);

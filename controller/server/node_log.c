@@ -12,7 +12,7 @@
 static void log_broker_change(const struct image *, const Weir__BrokerChangeRecord *);
 static void log_topic_remove(const struct image *, const Weir__TopicRemoveRecord *, struct who);
 static struct log_field asked_by(struct who);
-static void warn_of_idle_config(const Weir__ConfigRecord *);
+static void warn_of_idle_config(const struct image *, const Weir__ConfigRecord *);
 static void log_mirror(const struct image *, const Weir__MirrorRecord *, struct who);
 static void log_mirror_topic(const struct image *, const Weir__MirrorTopicRecord *, struct who);
 static void log_partition_change(const struct image *, const Weir__PartitionChangeRecord *);
@@ -42,7 +42,7 @@ void node_log_record(const struct image *before, const Weir__MetadataRecord *m, 
 		log_partition_change(before, m->partition_change);
 		break;
 	case WEIR__METADATA_RECORD__BODY_CONFIG:
-		warn_of_idle_config(m->config);
+		warn_of_idle_config(before, m->config);
 		log_info("controller", m->config->value != NULL ? "config set" : "config removed",
 			 F_I64("resource_type", m->config->resource_type),
 			 F_Z("resource", m->config->resource), F_Z("name", m->config->name),
@@ -93,9 +93,9 @@ static void log_broker_change(const struct image *before, const Weir__BrokerChan
 }
 
 /* Kafka's clients drop the remark in a successful response, so the log has it too. */
-static void warn_of_idle_config(const Weir__ConfigRecord *m)
+static void warn_of_idle_config(const struct image *im, const Weir__ConfigRecord *m)
 {
-	const char *why = topic_conf_explain_idle(str_of(m->name), str_of(m->value));
+	const char *why = topic_conf_explain_idle(im, str_of(m->name), str_of(m->value));
 
 	if (m->resource_type == IMAGE_TOPIC && why != NULL)
 		log_warn("controller", "topic config has no effect", F_Z("topic", m->resource),

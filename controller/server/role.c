@@ -12,6 +12,7 @@
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/remote_log.h"
 #include "common/wire/kerr.h"
 #include "controller/server/balancer/balancer.h"
 #include "controller/server/balancer/load_store.h"
@@ -117,6 +118,13 @@ static bool on_uses_mirrors(void *arg)
 	struct node *n = arg;
 
 	return mirrors_are_in_use(n->is_active ? n->ctl.image : n->stable);
+}
+
+static bool on_uses_remote_logs(void *arg)
+{
+	struct node *n = arg;
+
+	return remote_logs_are_in_use(n->is_active ? n->ctl.image : n->stable);
 }
 
 static bool on_has_done(void *arg, const struct ctl_asker *by)
@@ -348,6 +356,7 @@ const struct quorum_events node_quorum_events = {
 	.append_voters = on_append_voters,
 	.has_done = on_has_done,
 	.uses_mirrors = on_uses_mirrors,
+	.uses_remote_logs = on_uses_remote_logs,
 	.role = on_role,
 	.committed = on_committed,
 	.snapshot_begin = on_snapshot_begin,

@@ -100,6 +100,10 @@ void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 		if (q->alter_balancer->action == WEIR__ALTER_BALANCER__ACTION__CANCEL)
 			balancer_cancel_disk_moves(s->node);
 		break;
+	case WEIR__REQUEST__BODY_PURGE_TIER:
+		cmd.kind = CTL_PURGE_TIER;
+		cmd.purge_tier = q->purge_tier;
+		break;
 	case WEIR__REQUEST__BODY_ALTER_HOSTS:
 		host_status_make_command(s->node, q->alter_hosts, &cmd);
 		break;
@@ -119,7 +123,7 @@ static const char *find_old_voter(const struct node *n, struct text *why)
 	const struct image *im = n->ctl.image;
 
 	for (int32_t i = 0; i < im->n_voters; i++)
-		if (!quorum_knows_mirrors(n->quorum, im->voters[i].id, why))
+		if (!quorum_knows(n->quorum, im->voters[i].id, QUORUM_MIRRORS, why))
 			return why->at;
 	return NULL;
 }

@@ -3,6 +3,7 @@
  * All of them show what is committed, and none waits: answers are built in the node's scratch arena
  * and are gone when the reply has been packed. */
 #include "common/base/arena_pb.h"
+#include "common/meta/remote_log.h"
 #include "common/wire/kerr.h"
 #include "controller/server/host_status.h"
 #include "controller/server/kafka_port.h"
@@ -250,7 +251,7 @@ static const char *read_snapshot(struct node *n, const Weir__ReadSnapshot *m, We
 		return "that metadata snapshot is no longer available: read it again from the "
 		       "beginning";
 	raw_init(&p.raw, &n->scratch, 2);
-	image_dump(im, add_record, &p);
+	(m->with_remote_segments ? image_dump : image_dump_summary)(im, add_record, &p);
 	if (p.is_cut && !m->in_pieces)
 		return "the metadata is too large for one response: a newer weir reads it in "
 		       "chunks";

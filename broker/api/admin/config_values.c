@@ -116,7 +116,8 @@ bool config_is_internal(const struct conf_row *row)
 
 bool config_is_told(const struct image_topic *t, const struct conf_row *row)
 {
-	bool is_optional = config_is_internal(row) || strcmp(row->name, TOPIC_CONF_PINNED) == 0;
+	bool is_optional = config_is_internal(row) || strcmp(row->name, TOPIC_CONF_PINNED) == 0 ||
+			   strcmp(row->name, "remote.copy.interval.ms") == 0;
 
 	return !is_optional || !str_null(image_topic_config(t, str_of(row->name)));
 }

@@ -245,7 +245,7 @@ static void document(struct req *q, const struct conf_row *row, int8_t source,
 {
 	const struct describe_configs_request *in = q->in;
 	bool is_set = source == CONFIG_OF_BROKER || source == CONFIG_OF_CLUSTER, is_kept;
-	const char *excuse = topic_conf_explain_idle(c->name, c->value);
+	const char *excuse = topic_conf_explain_idle(q->image, c->name, c->value);
 
 	if (!excuse && source == CONFIG_OF_BROKER)
 		excuse = kafka_option_refuse_for_broker(c->name);

@@ -5,6 +5,7 @@
 #include "broker/api/forward.h"
 #include "broker/api/security/visibility.h"
 #include "common/base/uuid_pb.h"
+#include "common/meta/remote_log.h"
 
 static bool may_change_topics(struct req *, const Weir__Request *, struct refusal *);
 static bool may_change_configs(struct req *, const Weir__AlterConfigs *, struct refusal *);
@@ -55,6 +56,14 @@ static bool may_purge(struct req *q, const char *topic, struct refusal *why)
 	return visibility_allows_all(q, ACL_DELETE, ACL_TOPIC) || needs_cluster(q, ACL_DELETE, why);
 }
 
+static bool may_purge_tier(struct req *q, const Weir__PurgeTier *m, struct refusal *why)
+{
+	struct uuid id;
+	bool is_valid = q->image && uuid_of(&m->topic_id, &id);
+
+	return may_purge(q, is_valid ? remote_logs_get_topic_name(q->image, id).at : NULL, why);
+}
+
 /* Restoring needs the cluster's right: under another name the records get other readers. */
 static bool may_use_trash(struct req *q, const Weir__TrashRequest *m, struct refusal *why)
 {
@@ -84,6 +93,7 @@ bool control_admit(struct req *q, const Weir__Request *m, struct refusal *why)
 	case WEIR__REQUEST__BODY_DESCRIBE_LAG: return may_look_at_groups(q, m->describe_lag, why);
 	case WEIR__REQUEST__BODY_CHECK_AUTHZ: return may_judge(q, m->check_authz, why);
 	case WEIR__REQUEST__BODY_TRASH: return may_use_trash(q, m->trash, why);
+	case WEIR__REQUEST__BODY_PURGE_TIER: return may_purge_tier(q, m->purge_tier, why);
 	case WEIR__REQUEST__BODY_ALTER_QUOTAS: return needs_cluster(q, ACL_ALTER_CONFIGS, why);
 	case WEIR__REQUEST__BODY_DESCRIBE_USAGE: return needs_cluster(q, ACL_DESCRIBE_CONFIGS, why);
 	case WEIR__REQUEST__BODY_READ_POSITIONS: return needs_cluster(q, ACL_CLUSTER_ACTION, why);
@@ -198,6 +208,11 @@ static bool may_see_record(const struct req *q, const Weir__MetadataRecord *r)
 		return may_see_topic(q, &r->replica_dirs->topic_id);
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
 		return may_see_topic(q, &r->mirror_topic->topic_id);
+	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG:
+		return r->remote_log->deleted_name
+			       ? authz_allows(q, ACL_DESCRIBE, ACL_TOPIC,
+					      str_of(r->remote_log->deleted_name))
+			       : may_see_topic(q, &r->remote_log->topic_id);
 	case WEIR__METADATA_RECORD__BODY_CONFIG: return may_see_config(q, r->config);
 	case WEIR__METADATA_RECORD__BODY_QUOTA:
 		return authz_allows(q, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_THE_CLUSTER);
@@ -228,6 +243,7 @@ static int32_t part_of(const struct req *q, const Weir__MetadataRecord *r)
 	case WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE:
 	case WEIR__METADATA_RECORD__BODY_REPLICA_DIRS:
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
+	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG:
 	case WEIR__METADATA_RECORD__BODY_PARTITION:
 	case WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE:
 		return authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, STR(""))

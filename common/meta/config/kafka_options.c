@@ -51,18 +51,6 @@ bool kafka_option_is_hidden(struct str key)
 	return !o || o->is_secret;
 }
 
-/* The other configs of tiered storage mean nothing without this one, in Kafka too. */
-const char *kafka_option_refuse_for_topic(struct str name, struct str value)
-{
-	bool is_on = false;
-
-	if (!str_eq(name, STR("remote.storage.enable")) ||
-	    parse_bool(str_trim(value), &is_on) != ERR_OK || !is_on)
-		return NULL;
-	return "remote.storage.enable cannot be true: Weir has no tiered storage, so every record "
-	       "would stay on the brokers' disks";
-}
-
 const char *kafka_option_refuse_for_broker(struct str name)
 {
 	const struct kafka_option *o = kafka_option_find(name);

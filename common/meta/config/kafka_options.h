@@ -38,8 +38,6 @@ const struct kafka_option *kafka_option_find_group(struct str name);
 bool kafka_option_is_default(const struct kafka_option *, struct str value);
 /* Whether the value of a broker config must not be shown.  An unknown one may be a password. */
 bool kafka_option_is_hidden(struct str key);
-/* Why a client may not set a topic's config to this valid value.  NULL: it may. */
-const char *kafka_option_refuse_for_topic(struct str name, struct str value);
 /* Why an option may not be set for a single broker.  NULL: it may. */
 const char *kafka_option_refuse_for_broker(struct str name);
 

@@ -4,8 +4,7 @@
  * `name` is the topic's config, its `alias` the broker option that gives the default.
  *
  * Every topic config of Kafka has a row, because a tool that copies topics loses all configs when
- * one is refused.  Those of tiered storage are idle: stored and shown, without effect.  Only
- * switching it on is refused (kafka_option_refuse_for_topic). */
+ * one is refused. */
 #include "common/meta/config/topic_conf.h"
 
 #include <stdio.h>
@@ -83,14 +82,9 @@ const struct conf_row topic_conf_rows[] = {
 	     "leader.replication.throttled.rate while they are not in sync: partition:broker pairs "
 	     "or *."),
 	I64("local.retention.bytes", "log.local.retention.bytes", local_retention_bytes, -2, MANY,
-	    "-2",
-	    "Bytes kept locally with tiered storage; -2 follows retention.bytes. Accepted, without "
-	    "effect yet.",
-	    .is_idle = true),
+	    "-2", "Bytes kept locally with tiered storage; -2 follows retention.bytes."),
 	I64("local.retention.ms", "log.local.retention.ms", local_retention_ms, -2, MANY, "-2",
-	    "Time kept locally with tiered storage; -2 follows retention.ms. Accepted, without "
-	    "effect yet.",
-	    .is_idle = true),
+	    "Time kept locally with tiered storage; -2 follows retention.ms."),
 	I64("max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms", max_compaction_lag_ms, 1,
 	    MANY, NEVER, "Maximum time before a record is compacted."),
 	I32("max.decompressed.message.bytes", "max.decompressed.message.bytes",
@@ -125,23 +119,16 @@ const struct conf_row topic_conf_rows[] = {
 	    "With tiered storage: copy records after at most this time, even if their segment is "
 	    "not full; -1 waits for the segment."),
 	I64("remote.copy.lag.bytes", "log.remote.copy.lag.bytes", remote_copy_lag_bytes, -1, MANY,
-	    "-1",
-	    "With tiered storage: copy a segment once this many bytes follow it. Accepted, without "
-	    "effect yet.",
-	    .is_idle = true),
+	    "-1", "With tiered storage: copy a segment once this many bytes follow it."),
 	I64("remote.copy.lag.ms", "log.remote.copy.lag.ms", remote_copy_lag_ms, -1, MANY, "0",
-	    "With tiered storage: copy a segment once it is this old. Accepted, without effect "
-	    "yet.",
-	    .is_idle = true),
+	    "With tiered storage: copy a segment once it is this old."),
 	BOOL("remote.log.copy.disable", NULL, remote_copy_disabled, "false",
-	     "With tiered storage: stop copying. Accepted, without effect yet.", .is_idle = true),
+	     "With tiered storage: stop copying."),
 	BOOL("remote.log.delete.on.disable", NULL, remote_delete_on_disable, "false",
-	     "With tiered storage: delete remote data when it is switched off. Accepted, without "
-	     "effect yet.",
-	     .is_idle = true),
+	     "With tiered storage: allow switching it off, which deletes the remote records."),
 	BOOL("remote.storage.enable", NULL, remote_storage, "false",
-	     "Tiered storage. The value true is refused: all records stay on the brokers.",
-	     .is_idle = true),
+	     "Tiered storage: copy the records to the brokers' object store. Not for compacted "
+	     "topics."),
 	I64("retention.bytes", "log.retention.bytes", retention_bytes, -1, MANY, "-1",
 	    "Delete the oldest segments of a partition larger than this; -1 no limit."),
 	I64("retention.ms", "log.retention.ms", retention_ms, -1, MANY, WEEK,
@@ -276,17 +263,22 @@ bool topic_conf_is_shared(const struct conf_row *row)
 bool topic_conf_is_extension(const struct conf_row *row)
 {
 	return strcmp(row->name, "flush.ack") == 0 || strcmp(row->name, RESTORE_CONFIG) == 0 ||
-	       strcmp(row->name, TOPIC_KEY_HASH_CONFIG) == 0 || row->at == AT(is_pinned);
+	       strcmp(row->name, TOPIC_KEY_HASH_CONFIG) == 0 || row->at == AT(is_pinned) ||
+	       row->at == AT(remote_copy_interval_ms);
 }
 
-const char *topic_conf_explain_idle(struct str name, struct str value)
+const char *topic_conf_explain_idle(const struct image *im, struct str name, struct str value)
 {
-	const struct conf_row *row = topic_conf_row(name);
+	bool needs_store = str_has_prefix(name, STR("remote.")) ||
+			   str_has_prefix(name, STR("local.retention."));
+	const struct conf_row *row = needs_store ? topic_conf_row(name) : NULL;
 
-	if (row == NULL || !row->is_idle || str_null(value) ||
-	    str_same(str_trim(value), str_of(row->def)))
+	if (row == NULL || str_null(value) || str_same(str_trim(value), str_of(row->def)))
 		return NULL;
-	return "Weir has no tiered storage";
+	for (int32_t i = 0; im && i < im->n_brokers; i++)
+		if (im->brokers[i]->has_store)
+			return NULL;
+	return "the brokers have no tiered storage";
 }
 
 enum retention_option topic_conf_retention_option(const struct conf_row *row)

@@ -65,7 +65,7 @@ bool topic_conf_is_shared(const struct conf_row *);      /* never of one broker:
  * other tools leave it out when they copy a topic; it can be changed nevertheless. */
 bool topic_conf_is_extension(const struct conf_row *);
 /* Why this value of a topic config has no effect.  NULL: it has one, or is the default. */
-const char *topic_conf_explain_idle(struct str name, struct str value);
+const char *topic_conf_explain_idle(const struct image *, struct str name, struct str value);
 /* RETENTION_OPTIONS: the row does not decide when data is removed. */
 enum retention_option topic_conf_retention_option(const struct conf_row *);
 /* Does the value fit?  why: one sentence with the way out. */

@@ -154,6 +154,7 @@ static enum err ask_link(struct cli *cli, const Weir__Request *request, int64_t 
 			 Weir__Response **out)
 {
 	Weir__Response *probed = cli->link->probed;
+	enum err e;
 
 	cli->link->probed = NULL;
 	if (probed && request->body_case == WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER)
@@ -161,7 +162,9 @@ static enum err ask_link(struct cli *cli, const Weir__Request *request, int64_t 
 	if (cli->link->is_read) { /* view_load asks for nothing else in between */
 		ASSERT(request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT);
 		cli->link->is_read = false;
-		return link_receive(cli, cli->link, deadline_ms, out);
+		if ((e = link_receive(cli, cli->link, deadline_ms, out)) ||
+		    !request->read_snapshot->with_remote_segments)
+			return e;
 	}
 	return link_exchange(cli, cli->link, request, deadline_ms, out);
 }

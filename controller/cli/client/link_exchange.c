@@ -16,7 +16,8 @@
 static enum err prove(struct cli *, struct cli_link *, int64_t deadline_ms);
 static enum err exchange_one(struct cli *, struct cli_link *, const Weir__Request *,
 			     int64_t deadline_ms, Weir__Response **);
-static enum err read_rest(struct cli *, struct cli_link *, int64_t deadline_ms, Weir__Response *);
+static enum err read_rest(struct cli *, struct cli_link *, bool with_segments, int64_t deadline_ms,
+			  Weir__Response *);
 static enum err ask_controller(struct cli *, struct cli_link *, struct str packed,
 			       int64_t deadline_ms, struct str *reply);
 static enum err broker_answers(struct cli *, struct cli_link *, int64_t deadline_ms,
@@ -103,7 +104,11 @@ enum err link_exchange(struct cli *cli, struct cli_link *link, const Weir__Reque
 {
 	enum err e = exchange_one(cli, link, request, deadline_ms, out);
 
-	return e ? e : read_rest(cli, link, deadline_ms, *out);
+	return e ? e
+		 : read_rest(cli, link,
+			     request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT &&
+				     request->read_snapshot->with_remote_segments,
+			     deadline_ms, *out);
 }
 
 static void join(struct cli *cli, Weir__Snapshot *all, const Weir__Snapshot *piece)
@@ -120,8 +125,8 @@ static void join(struct cli *cli, Weir__Snapshot *all, const Weir__Snapshot *pie
 
 /* A large state comes in pieces, and whoever asked sees one.  The controller holds the state
  * meanwhile; ERR_CLOSED: the one that did so is not there any more, and what looks begins anew. */
-static enum err read_rest(struct cli *cli, struct cli_link *link, int64_t deadline_ms,
-			  Weir__Response *first)
+static enum err read_rest(struct cli *cli, struct cli_link *link, bool with_segments,
+			  int64_t deadline_ms, Weir__Response *first)
 {
 	Weir__ReadSnapshot read = WEIR__READ_SNAPSHOT__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
@@ -135,6 +140,7 @@ static enum err read_rest(struct cli *cli, struct cli_link *link, int64_t deadli
 	request.read_snapshot = &read;
 	read.has_offset = read.has_from = true;
 	read.offset = all->offset;
+	read.has_with_remote_segments = read.with_remote_segments = with_segments;
 	while (!e && all->more) {
 		read.from = (int64_t)all->n_records;
 		e = exchange_one(cli, link, &request, deadline_ms, &piece);
@@ -176,7 +182,7 @@ enum err link_receive(struct cli *cli, struct cli_link *link, int64_t deadline_m
 
 	if (!e)
 		e = unpack(cli, reply, out);
-	return e ? e : read_rest(cli, link, deadline_ms, *out);
+	return e ? e : read_rest(cli, link, false, deadline_ms, *out);
 }
 
 /* Pushes to us (none today) are passed over until the reply with our id comes. */

@@ -57,6 +57,7 @@ struct quorum_events {
 	/* The log says that the change this one asks for was made for it. */
 	bool (*has_done)(void *arg, const struct ctl_asker *);
 	bool (*uses_mirrors)(void *arg); /* then an older controller is refused */
+	bool (*uses_remote_logs)(void *arg); /* likewise */
 	void (*role)(void *arg);                 /* leader, term or role changed */
 	void (*committed)(void *arg, int64_t end);
 	/* A state for a snapshot's records, filled in a job, and then the node's. */
@@ -126,8 +127,9 @@ bool quorum_was_transferred(const struct quorum *);
 void quorum_why(struct quorum *, struct text *); /* nobody leads: the reason, for an operator */
 /* is that controller there, as seen here */
 bool quorum_hears_of(const struct quorum *, int32_t id);
+enum quorum_feature { QUORUM_MIRRORS, QUORUM_REMOTE_LOGS };
 /* False, with the reason: it is too old, or it is not connected so that nothing is known. */
-bool quorum_knows_mirrors(const struct quorum *, int32_t id, struct text *why);
+bool quorum_knows(const struct quorum *, int32_t id, enum quorum_feature, struct text *why);
 /* That voter runs with another disk than the one that has the vote. */
 bool quorum_is_replaced(const struct quorum *, int32_t id);
 /* Forgets a controller that is no longer a voter.  Returns an enum kerr, explained in `why`. */

@@ -482,18 +482,20 @@ void quorum_describe(struct quorum *q, struct arena *a, Weir__Response *out)
 	out->quorum = m;
 }
 
-bool quorum_knows_mirrors(const struct quorum *q, int32_t id, struct text *why)
+bool quorum_knows(const struct quorum *q, int32_t id, enum quorum_feature f, struct text *why)
 {
+	const char *name = f == QUORUM_MIRRORS ? "mirrors" : "tiered storage";
 	const struct hello *h = quorum_heard(q, id);
 
-	if (id == q->o->id || (h != NULL && h->knows_mirrors))
+	if (id == q->o->id ||
+	    (h != NULL && (f == QUORUM_MIRRORS ? h->knows_mirrors : h->knows_remote_logs)))
 		return true;
 	if (h != NULL)
-		text_printf(why, "controller %d is too old for mirrors: upgrade it first", id);
+		text_printf(why, "controller %d is too old for %s: upgrade it first", id, name);
 	else
 		text_printf(why,
-			    "controller %d is not connected, so it may be too old for mirrors: "
+			    "controller %d is not connected, so it may be too old for %s: "
 			    "start it, or remove it from the quorum",
-			    id);
+			    id, name);
 	return false;
 }

@@ -13,10 +13,11 @@ static bool is_of_other_cluster(const struct quorum *q, const struct hello *h)
 	       !str_eq(q->on->cluster_id(q->arg), str_of(h->cluster_id));
 }
 
-/* One that is too old gets no records and no votes: as a leader it would drop the mirrors. */
+/* One that is too old gets no records and no votes: it would drop mirrors or remote logs. */
 bool quorum_is_foreign(const struct quorum *q, const struct hello *h)
 {
-	return h->is_too_old || is_of_other_cluster(q, h);
+	return h->is_too_old || is_of_other_cluster(q, h) ||
+	       (!h->knows_remote_logs && q->on->uses_remote_logs(q->arg));
 }
 
 static void report_foreign(const struct quorum *q, const struct hello *h, struct arena *mem,
@@ -26,8 +27,9 @@ static void report_foreign(const struct quorum *q, const struct hello *h, struct
 		findings_add(
 			mem, all, CHECK_REGISTRATIONS, GRADE_WARNING,
 			"controller %d is refused by controller %d: it is too old for a cluster "
-			"that has a mirror or topics that were mirrored; upgrade it",
-			h->self.who.id, q->o->id);
+			"that has %s; upgrade it",
+			h->self.who.id, q->o->id,
+			h->is_too_old ? "a mirror or topics that were mirrored" : "tiered topics");
 		return;
 	}
 	findings_add(mem, all, CHECK_REGISTRATIONS, GRADE_WARNING,

@@ -405,6 +405,7 @@ static bool take_hello(const struct quorum *q, const Weir__Hello *m, struct hell
 	memcpy(h->self.addr.host, m->host, strlen(m->host));
 	h->self.addr.port = m->port;
 	h->knows_mirrors = m->knows_mirrors;
+	h->knows_remote_logs = m->knows_remote_logs;
 	h->incarnation = m->incarnation;
 	h->certificate_end_ms = m->certificate_end_ms;
 	h->disk = quorum_read_disk_report(q, m);
@@ -514,6 +515,7 @@ static void say_hello(struct quorum *q, struct rpc *rpc, bool is_dialled)
 	m.port = q->o->self.port;
 	m.is_member = q->phase == QUORUM_RUNNING;
 	m.has_knows_mirrors = m.knows_mirrors = true;
+	m.has_knows_remote_logs = m.knows_remote_logs = true;
 	m.version = (char *)(uintptr_t)WEIR_VERSION;
 	m.has_incarnation = true;
 	m.incarnation = q->incarnation;

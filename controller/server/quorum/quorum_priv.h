@@ -24,7 +24,7 @@ struct hello {                           /* what somebody said of himself */
 	char cluster_id[CLUSTER_ID_MAX];
 	char version[32];
 	int64_t incarnation, certificate_end_ms; /* 0: not sent */
-	bool is_member, knows_mirrors;
+	bool is_member, knows_mirrors, knows_remote_logs;
 	bool is_too_old; /* for the metadata as it was when the hello came */
 	char behind[QUORUM_BEHIND_BYTES];
 	struct quorum_voters voters;

@@ -185,6 +185,10 @@ static void hostile_report(struct ctlworld *w, struct prng *p, struct arena *a, 
 {
 	if (c->kind == CTL_REPORT_LOST)
 		c->report_lost = MAKE(Weir__ReportLost, weir__report_lost__descriptor);
+	else if (c->kind == CTL_ALTER_TIER)
+		c->tier.m = MAKE(Weir__AlterTier, weir__alter_tier__descriptor);
+	else if (c->kind == CTL_PURGE_TIER)
+		c->purge_tier = MAKE(Weir__PurgeTier, weir__purge_tier__descriptor);
 	else if (c->kind == CTL_ASSIGN_DIRS)
 		c->assign_dirs = MAKE(Weir__AssignDirs, weir__assign_dirs__descriptor);
 	else
@@ -300,6 +304,8 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 		c.elect_leaders = MAKE(Weir__ElectLeaders, weir__elect_leaders__descriptor);
 		break;
 	case CTL_ASSIGN_DIRS:
+	case CTL_ALTER_TIER:
+	case CTL_PURGE_TIER:
 	case CTL_REPORT_LOST:
 	case CTL_REPORT_DIVERGENCE: hostile_report(w, p, a, &c); break;
 	case CTL_REASSIGN:

@@ -88,7 +88,7 @@ TEST(values_are_checked_against_their_rows)
 	EXPECT_EQ(topic_conf_check_default(STR("log.retention.bytes"), STR("-2"), why, sizeof(why)),
 		  ERR_LIMIT);
 	EXPECT(fits("remote.storage.enable", "false") && fits("remote.storage.enable", "true"));
-	EXPECT(topic_conf_explain_idle(STR("remote.storage.enable"), STR("true")) != NULL);
+	EXPECT(topic_conf_explain_idle(NULL, STR("remote.storage.enable"), STR("true")) != NULL);
 	EXPECT(!fits("log.retention.ms", "5"));
 	EXPECT(!fits("compression.gzip.level", "0"));
 	EXPECT_EQ(topic_conf_check(STR("retention.mss"), STR("5"), why, sizeof(why)),
@@ -99,12 +99,13 @@ TEST(values_are_checked_against_their_rows)
 TEST(an_idle_config_is_explained_unless_it_has_its_default)
 {
 	EXPECT(fits("remote.copy.lag.ms", "-1") && !fits("remote.copy.lag.bytes", "-2"));
-	EXPECT_Z(topic_conf_explain_idle(STR("remote.copy.lag.ms"), STR("5")),
-		 "Weir has no tiered storage");
-	EXPECT(!topic_conf_explain_idle(STR("errors.deadletterqueue.group.enable"), STR("true")));
-	EXPECT(!topic_conf_explain_idle(STR("remote.storage.enable"), STR("FALSE")));
-	EXPECT(!topic_conf_explain_idle(STR("remote.copy.lag.ms"), (struct str){ 0 }));
-	EXPECT(!topic_conf_explain_idle(STR("max.decompressed.message.bytes"), STR("5")));
+	EXPECT_Z(topic_conf_explain_idle(NULL, STR("remote.copy.lag.ms"), STR("5")),
+		 "the brokers have no tiered storage");
+	EXPECT(!topic_conf_explain_idle(NULL, STR("errors.deadletterqueue.group.enable"),
+					STR("true")));
+	EXPECT(!topic_conf_explain_idle(NULL, STR("remote.storage.enable"), STR("FALSE")));
+	EXPECT(!topic_conf_explain_idle(NULL, STR("remote.copy.lag.ms"), (struct str){ 0 }));
+	EXPECT(!topic_conf_explain_idle(NULL, STR("max.decompressed.message.bytes"), STR("5")));
 }
 
 TEST(an_override_beats_the_cluster_which_beats_the_file)
