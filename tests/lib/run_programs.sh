@@ -23,7 +23,7 @@ sort_programs() {
 needs_registries() {
 	case $1 in
 	*tests/interop/* | *tests/packages/* | *tests/hosts/*) ;;
-	*.py) grep -qE '^from (lib\.kafka_dump|apps)\b' "$1" ;;
+	*.py) grep -qE '^from (lib\.kafka_dump|lib\.s3|apps)\b' "$1" ;;
 	*) return 1 ;;
 	esac
 }
