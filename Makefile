@@ -60,7 +60,7 @@ endif
 # What a goal lacks is installed, or named, before anything else is tried: the tests' packages as
 # tests/run.sh does it, the compiler's never without being asked.
 PKGS := libevent_core libprotobuf-c zlib liblz4 libzstd libpcre2-8 openssl
-PKGS += libcurl jose jansson rdkafka
+PKGS += libcurl jose jansson rdkafka expat
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
 ifneq ($(filter e2e combined interop% upgrade pages packages perf% fuzz fuzz-save sim-chance format changed,$(GOALS)),)

@@ -10,7 +10,7 @@ set -eu
 
 build="gcc g++ libre2-dev libc6-dev make pkg-config libevent-dev libprotobuf-c-dev protobuf-c-compiler
 	protobuf-compiler zlib1g-dev liblz4-dev libzstd-dev libsnappy-dev libpcre2-dev libssl-dev"
-build="$build libcurl4-openssl-dev libkrb5-dev libjose-dev libjansson-dev librdkafka-dev"
+build="$build libcurl4-openssl-dev libkrb5-dev libjose-dev libjansson-dev libexpat1-dev librdkafka-dev"
 demo="kcat"
 test="kcat python3 python3-confluent-kafka openssl clang procps libclang-rt-dev"
 # PACKAGE:COMMAND is not installed where the command exists: Go, Node and Java often come from elsewhere.

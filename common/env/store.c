@@ -14,9 +14,16 @@ static enum err read_memory(void *arg, void *to, size_t n, int64_t at)
 	return ERR_OK;
 }
 
+struct store_body store_make_body(struct str *bytes)
+{
+	return (struct store_body){ (int64_t)bytes->n, read_memory, bytes };
+}
+
 enum err store_put_bytes(struct store *s, const char *key, struct str bytes, struct text *why)
 {
-	return s->put(s, key, &(struct store_body){ (int64_t)bytes.n, read_memory, &bytes }, why);
+	struct store_body body = store_make_body(&bytes);
+
+	return s->put(s, key, &body, why);
 }
 
 static enum err collect_bytes(void *arg, struct str bytes)

@@ -58,6 +58,7 @@ struct store {
 	void (*destroy)(struct store *); /* when no call is running */
 };
 
+struct store_body store_make_body(struct str *bytes); /* which must outlive it */
 must_check enum err store_put_bytes(struct store *, const char *key, struct str bytes,
 				    struct text *why);
 

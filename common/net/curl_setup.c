@@ -13,7 +13,7 @@ static size_t count_bytes(const char *at, size_t size, size_t n, void *arg)
 	return t->received_bytes > t->bytes_max ? 0 : size * n;
 }
 
-static size_t append_body(const char *at, size_t size, size_t n, void *arg)
+size_t curl_setup_append_body(const char *at, size_t size, size_t n, void *arg)
 {
 	struct curl_transfer *t = arg;
 	size_t bytes = count_bytes(at, size, n, t);
@@ -71,7 +71,7 @@ bool curl_setup_apply(CURL *curl, struct curl_transfer *t)
 	       !curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, t->detail) &&
 	       !curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, count_bytes) &&
 	       !curl_easy_setopt(curl, CURLOPT_HEADERDATA, t) &&
-	       !curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, append_body) &&
+	       !curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, curl_setup_append_body) &&
 	       !curl_easy_setopt(curl, CURLOPT_WRITEDATA, t) &&
 	       !curl_easy_setopt(curl, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2) &&
 	       (!t->trust || (!curl_easy_setopt(curl, CURLOPT_CAINFO, NULL) &&

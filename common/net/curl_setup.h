@@ -1,4 +1,4 @@
-/* curl_setup.h - the libcurl options, TLS setup and messages of download.c and http_client.c. */
+/* curl_setup.h - the libcurl options, TLS setup and messages that the HTTP clients share. */
 #pragma once
 #include <curl/curl.h>
 
@@ -19,5 +19,7 @@ struct curl_transfer {
 
 /* The handle follows no redirects.  The transfer must outlive it. */
 must_check bool curl_setup_apply(CURL *, struct curl_transfer *);
+/* The write callback that curl_setup_apply sets; `arg` is the transfer. */
+size_t curl_setup_append_body(const char *at, size_t size, size_t n, void *arg);
 long curl_setup_get_number(CURL *, CURLINFO);
 void curl_setup_explain_failure(CURL *, const struct curl_transfer *, CURLcode, struct text *why);

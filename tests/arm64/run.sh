@@ -8,7 +8,7 @@ sysroot=$PWD/$out/sysroot
 jobs=${JOBS:-$(nproc)}
 
 sh deploy/setup.sh build arm64 || exit 1
-tests/arm64/sysroot.sh "$sysroot" libcurl4-openssl-dev libjose-dev libjansson-dev libre2-dev \
+tests/arm64/sysroot.sh "$sysroot" libcurl4-openssl-dev libjose-dev libjansson-dev libexpat1-dev libre2-dev \
 	libevent-dev libprotobuf-c-dev zlib1g-dev liblz4-dev \
 	libzstd-dev libsnappy-dev libpcre2-dev libssl-dev libkrb5-dev librdkafka-dev || exit 1
 

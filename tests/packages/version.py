@@ -21,7 +21,7 @@ C_LIBRARY = re.compile(r"lib(c|m|pthread|gcc_s|stdc|[a-z]*san)|ld")    # and the
 LIBRARY_NAMES = {"libevent_core": "libevent", "libprotobuf": "protobuf-c", "libz": "zlib",
                  "liblz4": "lz4", "libzstd": "zstd", "libsnappy": "snappy", "libpcre2": "PCRE2",
                  "libssl": "OpenSSL", "libcrypto": "OpenSSL", "libjansson": "Jansson",
-                 "libkrb5": "krb5", "libgssapi_krb5": "krb5"}
+                 "libexpat": "Expat", "libkrb5": "krb5", "libgssapi_krb5": "krb5"}
 
 
 def run(*command):
