@@ -6,6 +6,7 @@
 
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/partition/remote_range.h"
 #include "common/meta/health/census.h"
 #include "common/web/prom.h"
 
@@ -40,7 +41,7 @@ static void look_at(struct row *r, const struct shard *s)
 	r->is_open = p && p->state == PARTITION_OPEN;
 	if (!r->is_open)
 		return;
-	r->start = p->replica.log_start;
+	r->start = partition_get_start(p);
 	r->end = p->replica.high_watermark;
 	r->bytes = plog_bytes(p->log);
 }

@@ -67,3 +67,8 @@ void log_snapshot_merge(struct log_snapshot *, struct plog *);
 must_check enum err log_snapshot_use(const struct log_snapshot *, struct plog *,
 				     struct log_lookup *, const struct log_lookup *done);
 void log_snapshot_free(struct log_snapshot *); /* after the merge; NULL is fine */
+
+struct log_walk;
+/* Searches the walk's batch, from an offset on.  Sets the result only if its offset is -1. */
+must_check enum err plog_find_time_in_batch(const struct log_walk *, int64_t timestamp_ms,
+					    int64_t from, struct plog_time *);

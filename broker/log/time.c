@@ -78,6 +78,12 @@ enum err plog_find_time(struct plog *l, int64_t timestamp_ms, int64_t bound, str
 	return e;
 }
 
+enum err plog_find_time_in_batch(const struct log_walk *walk, int64_t timestamp_ms, int64_t from,
+				 struct plog_time *out)
+{
+	return search_batch(walk, &(struct wanted){ timestamp_ms, from }, out);
+}
+
 static enum err run_load_times(struct plog *l, struct log_lookup *q)
 {
 	enum err e = ERR_OK;

@@ -26,6 +26,7 @@
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/tasks/service_check.h"
 #include "broker/shard/shard_image.h"
+#include "broker/shard/tier/remote_cache.h"
 #include "common/wire/validate.h"
 
 #define INFLATED_BYTES_MAX ((size_t)256 << 20) /* one batch, decompressed for its check */
@@ -71,6 +72,7 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	maintenance_init(s);
 	service_check_init(s);
 	cold_read_init(s);
+	remote_cache_init(s);
 	flushing_init(s);
 	append_queue_init_shard(s);
 	s->dynamic = b->conf->dynamic;
@@ -107,6 +109,7 @@ void shard_stop(struct shard *s)
 		partition_let_go(slot->value, KERR_NOT_LEADER_OR_FOLLOWER);
 	}
 	stream_stop_shard(s);
+	remote_cache_stop(s);
 	if (s->mirror_hooks)
 		s->mirror_hooks->stop(s->mirror_hooks);
 	if (s->share_hooks)
@@ -121,6 +124,7 @@ void shard_free(struct shard *s)
 		partition_free(slot->value);
 	service_check_free(s);
 	cold_read_free(s);
+	remote_cache_free(s);
 	removal_forget(s);
 	dir_assignments_free(s);
 	map_fini(&s->partitions);

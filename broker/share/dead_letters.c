@@ -13,6 +13,7 @@
 #include "broker/shard/serve/append.h"
 #include "broker/shard/serve/replay.h"
 #include "broker/shard/tasks/dead_letter_faults.h"
+#include "broker/shard/tier/remote_read.h"
 #include "broker/share/dead_letter_batch.h"
 #include "broker/share/dead_letter_target.h"
 #include "common/base/log.h"
@@ -460,7 +461,7 @@ static void end_read(void *arg, enum err e)
 	if (e && !is_damaged) {
 		retry_later(q, false,
 			    "the records to copy cannot be read: check this broker's disks and its "
-			    "limit of open files");
+			    "limit of open files, or a tiered topic's object store");
 	} else if (e && !q->reads_one_batch) {
 		q->reads_one_batch = true;
 		end_attempt(q, 0);
@@ -471,19 +472,32 @@ static void end_read(void *arg, enum err e)
 	}
 }
 
+/* The offset after the first batch at or above `from`; 0 unless it is found. */
+static enum err find_batch_end(const struct partition *p, int64_t from, int64_t *end)
+{
+	struct read_range range = { from, plog_end(p->log), 1, true };
+	struct plog_read span;
+	struct batch first;
+	enum err e = remote_read_records(p, &range, &span, NULL);
+
+	file_put(span.file);
+	*end = span.n > 0 ? span.next_offset : 0;
+	if (e == ERR_NOT_FOUND && !(e = plog_read_header(p->log, range.offset, &first)))
+		*end = batch_last_offset(&first) + 1;
+	return e;
+}
+
 static void start_read(struct letter_queue *q)
 {
 	static const struct replay_ops ops = { take_record, end_read };
 	struct plog *log = q->source->log;
-	int64_t from = i64_max(q->cursor->next, plog_start(log));
-	struct batch first;
-	enum err e = q->reads_one_batch ? plog_read_header(log, from, &first) : ERR_NOT_FOUND;
+	int64_t from = i64_max(q->cursor->next, partition_get_start(q->source));
 
-	if (e == ERR_PENDING) {
+	q->read_end = 0;
+	if (q->reads_one_batch && find_batch_end(q->source, from, &q->read_end) == ERR_PENDING) {
 		end_attempt(q, PAUSE_MIN_MS);
 		return;
 	}
-	q->read_end = e ? 0 : batch_last_offset(&first) + 1;
 	q->stage = QUEUE_READING;
 	hold_bytes(q, READ_BYTES);
 	q->replay =

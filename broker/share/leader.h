@@ -9,6 +9,7 @@
 #include "broker/core/share/deliveries.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/serve/cold_read.h"
+#include "broker/shard/tier/remote_lookup.h"
 #include "broker/share/share_call.h"
 #include "common/base/map.h"
 #include "common/env/nudge.h"
@@ -84,6 +85,7 @@ struct share_leader {
 	int64_t led_at_us;       /* until then no successor had loaded the state */
 
 	/* leader_read.c */
+	struct time_search start_search; /* for share.auto.offset.reset */
 	struct disk_waiter waiter;
 	bool is_yielding;           /* a long scan continues with the timer */
 	enum err log_error;         /* the partition is to go offline */

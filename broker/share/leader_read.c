@@ -7,6 +7,7 @@
 #include "broker/log/holes.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/tier/remote_read.h"
 #include "broker/share/leader.h"
 
 #define CHUNK_BYTES ((int64_t)1 << 20) /* located, and read ahead, at a time */
@@ -19,6 +20,7 @@ struct scan {
 	struct share_op *op;
 	struct acquisition acquisition;
 	struct plog_read chunk;
+	const struct aborted *aborted; /* of the chunk */
 	int32_t n_headers, spans_cap;
 	int64_t reach; /* only transaction markers lie between the last span and this position */
 	bool is_over;
@@ -144,12 +146,12 @@ static bool take_batch(struct scan *s, const struct log_walk *walk)
 	return acquisition_find_next(&s->acquisition) > last;
 }
 
-static bool is_deliverable(const struct share_leader *l, const struct batch *b)
+static bool is_deliverable(const struct scan *s, const struct batch *b)
 {
 	if (b->n_records == 0 || (b->attributes & BATCH_CONTROL))
 		return false;
-	return !l->conf.is_read_committed || !(b->attributes & BATCH_TRANSACTIONAL) ||
-	       !aborted_contains(&l->partition->aborted, b->producer_id, b->base_offset);
+	return !s->leader->conf.is_read_committed || !(b->attributes & BATCH_TRANSACTIONAL) ||
+	       !aborted_contains(s->aborted, b->producer_id, b->base_offset);
 }
 
 /* Returns whether the acquisition wanted the batch.  Clients ignore markers, so a span may pass
@@ -165,7 +167,7 @@ static bool visit_batch(struct scan *s, const struct log_walk *walk)
 		acquisition_skip(a, b->base_offset - 1); /* compaction has removed them */
 	if (acquisition_find_next(a) >= walk->next_offset)
 		return false;
-	if (is_deliverable(s->leader, b))
+	if (is_deliverable(s, b))
 		s->is_over = !take_batch(s, walk);
 	else
 		acquisition_skip(a, walk->next_offset - 1);
@@ -218,7 +220,7 @@ static enum err find_chunk(struct partition *p, int64_t offset, int64_t bound,
 	return e;
 }
 
-static enum kerr read_chunk(struct scan *s, int64_t offset, int64_t bound)
+static enum kerr read_local_chunk(struct scan *s, int64_t offset, int64_t bound)
 {
 	struct share_leader *l = s->leader;
 	enum kerr refusal = scrubbing_admits(l->partition, offset, &bound);
@@ -226,6 +228,7 @@ static enum kerr read_chunk(struct scan *s, int64_t offset, int64_t bound)
 
 	if (refusal)
 		return refusal;
+	s->aborted = &l->partition->aborted;
 	e = find_chunk(l->partition, offset, bound, &s->chunk);
 	if (e == ERR_PENDING)
 		return suspend_scan(s);
@@ -237,6 +240,25 @@ static enum kerr read_chunk(struct scan *s, int64_t offset, int64_t bound)
 	if (!e || e == ERR_NOT_FOUND)
 		return KERR_NONE;
 	return report_read_error(l, e, s->acquisition.position);
+}
+
+static enum kerr read_chunk(struct scan *s, int64_t offset, int64_t bound)
+{
+	struct read_range range = { offset, bound, CHUNK_BYTES, true };
+	enum err e = remote_read_records(s->leader->partition, &range, &s->chunk, &s->aborted);
+
+	if (e == ERR_NOT_FOUND)
+		return read_local_chunk(s, range.offset, bound);
+	if (e == ERR_PENDING)
+		return suspend_scan(s);
+	if (e || s->chunk.n == 0)
+		s->is_over = true;
+	else
+		e = walk_chunk(s, &s->chunk);
+	if (!e && s->acquisition.position < s->chunk.next_offset)
+		remote_read_keep_rest(s->leader->partition, s->acquisition.position);
+	file_put(s->chunk.file);
+	return e ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
 }
 
 /* After a truncation the aborted transactions may have to be read back first. */

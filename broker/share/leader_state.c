@@ -56,6 +56,8 @@ void leader_apply_conf(struct share_leader *l)
 		return;
 	rules = make_rules(&l->conf);
 	deliveries_set_rules(&l->deliveries, &rules);
+	if (l->home->shard->broker->object_store) /* the image has the start of a remote log */
+		deliveries_set_log_start(&l->deliveries, partition_get_start(l->partition));
 }
 
 /* ---- loading --------------------------------------------------------------------------------- */
@@ -106,7 +108,7 @@ static void reload(struct share_leader *l)
 	leader_begin_load(l);
 }
 
-static enum err resolve_start(const struct share_leader *l, int64_t *start)
+static enum err resolve_start(struct share_leader *l, int64_t *start)
 {
 	const struct partition *p = l->partition;
 	int64_t since_ms = l->began_wall_ms - l->conf.reset_duration_ms;
@@ -114,10 +116,12 @@ static enum err resolve_start(const struct share_leader *l, int64_t *start)
 	enum err e = ERR_OK;
 
 	if (l->conf.reset == SHARE_RESET_BY_DURATION)
-		e = plog_find_time(p->log, i64_max(since_ms, 0), p->replica.log_end, &found);
+		e = remote_lookup_find_time(p, &l->start_search, i64_max(since_ms, 0), p->replica.log_end, &found);
+	if (e != ERR_PENDING)
+		l->start_search = (struct time_search){ 0 };
 	if (l->conf.reset == SHARE_RESET_EARLIEST)
-		found.offset = p->replica.log_start;
-	*start = i64_max(found.offset >= 0 ? found.offset : l->latest_offset, p->replica.log_start);
+		found.offset = partition_get_start(p);
+	*start = i64_max(found.offset >= 0 ? found.offset : l->latest_offset, partition_get_start(p));
 	return e;
 }
 
@@ -199,7 +203,7 @@ static void finish_read(struct share_leader *l)
 			     "the log cannot be searched for share.auto.offset.reset");
 		return;
 	}
-	deliveries_set_log_start(&l->deliveries, l->partition->replica.log_start);
+	deliveries_set_log_start(&l->deliveries, partition_get_start(l->partition));
 }
 
 /* ---- checking -------------------------------------------------------------------------------- */

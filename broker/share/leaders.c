@@ -274,7 +274,7 @@ static void on_moved(struct partition *p)
 	LIST_FOR (l, &p->share->leaders, struct share_leader, in_partition) {
 		if (!leader_has_state(l))
 			continue;
-		deliveries_set_log_start(&l->deliveries, p->replica.log_start);
+		deliveries_set_log_start(&l->deliveries, partition_get_start(p));
 		if (l->deliveries.needs_write || !list_empty(&l->waiters))
 			leader_mark_due(l);
 	}

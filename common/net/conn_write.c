@@ -383,6 +383,16 @@ static void sent(struct conn *c, size_t n)
 
 /* ---- long file spans ------------------------------------------------------------------------- */
 
+/* sendfile for a file that is only in memory. */
+static ssize_t send_copy(struct conn *c, const struct conn_out *o, size_t n)
+{
+	n = size_min(n, STAGE_BYTES);
+	conn_forget_stage(c->loop);
+	if (stage_read(o, n, c->loop->stage))
+		return 0;
+	return send(c->fd, c->loop->stage, n, MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
 /* EIO here is the disk's, not the socket's: the connection closes, the log's owner finds out by
  * itself at its next read. */
 static enum err send_file(struct conn *c, size_t *budget)
@@ -390,7 +400,8 @@ static enum err send_file(struct conn *c, size_t *budget)
 	struct conn_out *o = nth(c, 0);
 	off_t at = o->span.at;
 	size_t want = size_min((size_t)file_count_written(o->span.file, at, o->span.n), *budget);
-	ssize_t n = sendfile(c->fd, o->span.file->fd, &at, want);
+	ssize_t n = o->span.file->fd < 0 ? send_copy(c, o, want)
+					 : sendfile(c->fd, o->span.file->fd, &at, want);
 	if (n < 0 && errno == EINTR)
 		return ERR_OK;
 	if (n < 0 && errno == EAGAIN) {

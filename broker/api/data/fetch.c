@@ -497,6 +497,21 @@ static bool has_only_cold_records(const struct fetch_work *w)
 	return has_cold;
 }
 
+/* A session leaves out the partitions whose records its consumer is processing, so a long wait for
+ * the store would delay those.  An error of the store is due now, too. */
+static bool must_not_wait_for_store(const struct fetch_work *w)
+{
+	bool is_polling = w->plan.session && w->plan.wait_ms > 0;
+
+	for (int32_t i = 0; i < w->plan.n; i++) {
+		const struct read_op *op = w->plan.slots[i].op;
+
+		if (op && op->is_remote && (is_polling || op->error != KERR_NONE))
+			return true;
+	}
+	return false;
+}
+
 /* Once, with all calls at home: the request becomes a long poll for the first records of any
  * partition.  True: it may have ended already. */
 static bool start_disk_wait(struct req *q)
@@ -505,7 +520,7 @@ static bool start_disk_wait(struct req *q)
 	bool must_wait = w->may_wait_for_disk && !w->is_late && has_only_cold_records(w);
 
 	w->may_wait_for_disk = false;
-	if (!must_wait)
+	if (!must_wait || must_not_wait_for_store(w))
 		return false;
 	w->is_finishing = false;
 	w->min_bytes = w->n_out = 1;

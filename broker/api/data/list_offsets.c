@@ -43,6 +43,7 @@ enum api_ret handle_list_offsets(struct req *q)
 			op->in[QUERY_REPLICA] = in->replica_id;
 			op->in[QUERY_TIMESTAMP] = t->partitions[j].timestamp;
 			op->in[QUERY_COMMITTED] = in->isolation_level == 1;
+			op->timeout_ms = in->timeout_ms;
 		}
 	}
 	return fanout_go(f, query_offset, offset_done);
@@ -123,7 +124,8 @@ enum api_ret handle_offset_for_leader_epoch(struct req *q)
 				continue;
 			struct query_op *op = fanout_add(f, topic->id, slot->partition, slot);
 			op->leader_epoch = t->partitions[j].current_leader_epoch;
-			op->in[0] = t->partitions[j].leader_epoch;
+			op->in[QUERY_REPLICA] = q->head.api_version >= 3 ? in->replica_id : -1;
+			op->in[QUERY_ASKED_EPOCH] = t->partitions[j].leader_epoch;
 		}
 	}
 	return fanout_go(f, query_epoch_end, epoch_end_done);

@@ -9,6 +9,7 @@
 #include "broker/shard/base/ctl.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/serve/cold_read.h"
+#include "broker/shard/tier/remote_lookup.h"
 #include "broker/share/status.h"
 #include "kafka/weir_control.h"
 
@@ -186,20 +187,36 @@ static enum err fill_ages(const struct partition *p, Weir__Position *to, int64_t
 	return ERR_OK;
 }
 
+/* Lag is polled, so it is estimated without the object store. */
+static void add_remote_backlog(const struct partition *p, Weir__Position *to, int64_t from)
+{
+	struct remote_backlog backlog = remote_lookup_estimate_backlog(p, from);
+
+	to->bytes += backlog.bytes;
+	to->skipped = 0;
+	to->has_skipped = false;
+	to->next_ms = backlog.timestamp_ms;
+	to->has_next_ms = to->next_ms >= 0;
+}
+
 static enum err look_at(const struct partition *p, Weir__Position *to, int64_t offset,
 			int64_t now_ms)
 {
-	int64_t from = i64_max(offset, p->replica.log_start);
+	int64_t from = i64_max(offset, partition_get_start(p));
+	enum err e;
 
 	to->has_start = to->has_end = to->has_bytes = true;
-	to->start = p->replica.log_start;
+	to->start = partition_get_start(p);
 	to->end = p->replica.high_watermark;
 	to->unstable = to->end - partition_last_stable(p);
 	to->has_unstable = to->unstable > 0;
 	if (offset < 0 || from >= to->end)
 		return ERR_OK;
 	to->bytes = plog_bytes_between(p->log, from, to->end);
-	return fill_ages(p, to, from, now_ms);
+	e = fill_ages(p, to, from, now_ms);
+	if (from < p->replica.log_start)
+		add_remote_backlog(p, to, from);
+	return e;
 }
 
 static void resume_positions(struct disk_waiter *w)

@@ -1,10 +1,9 @@
 /* query.c - small questions answered from a partition's state: offsets by time, ends of epochs.
  *
  * What ListOffsets may see depends on who asks: consumers up to the high watermark, followers up to
- * the log end, REPLICA_DEBUGGER whatever this replica has. */
+ * the log end, REPLICA_DEBUGGER whatever this replica has.  Followers see no remote offsets. */
 #include "broker/shard/serve/query.h"
 
-#include "broker/log/lookup.h"
 #include "broker/shard/base/shard.h"
 
 enum {
@@ -71,7 +70,37 @@ static enum kerr ask_leader(const struct query_op *op, const struct partition *p
 	return partition_refusal(p);
 }
 
-/* Kafka's special timestamps; the ones of tiered storage find nothing here. */
+/* The remote cache wakes its waiters regularly, so the deadline needs no timer. */
+static void note_lookup_error(struct query_op *op, const struct partition *p, enum err e)
+{
+	int64_t timeout_ms =
+		op->timeout_ms > 0 ? op->timeout_ms : p->shard->broker->conf->tier.read_timeout_ms;
+	int64_t now_ms = env_mono_ms(p->shard->env);
+
+	op->error = KERR_KAFKA_STORAGE_ERROR;
+	op->is_pending = e == ERR_PENDING;
+	if (!op->deadline_ms)
+		op->deadline_ms = now_ms + i64_min(timeout_ms, INT32_MAX);
+	if (op->is_pending && now_ms >= op->deadline_ms && partition_get_remote(p)) {
+		op->error = KERR_REQUEST_TIMED_OUT;
+		op->is_pending = false;
+	}
+}
+
+/* Returns -1 if there is no such offset. */
+static int64_t find_boundary(const struct query_op *op, const struct partition *p)
+{
+	const struct remote_log *remote = partition_get_remote(p);
+	int64_t start = op->in[QUERY_REPLICA] >= 0 ? p->replica.log_start : partition_get_start(p);
+
+	switch (op->in[QUERY_TIMESTAMP]) {
+	case AT_EARLIEST: return start;
+	case AT_EARLIEST_LOCAL: return i64_max(start, p->replica.log_start);
+	case AT_TIERED: return remote && remote->n_segments > 0 ? remote->end - 1 : -1;
+	default: return remote ? i64_max(remote->end, start) : -1;
+	}
+}
+
 void query_offset(struct query_op *op, struct partition *p)
 {
 	bool any_replica =
@@ -89,11 +118,12 @@ void query_offset(struct query_op *op, struct partition *p)
 	case AT_LATEST: at_latest(op, p, bound); break;
 	case AT_EARLIEST:
 	case AT_EARLIEST_LOCAL:
-		op->out[QUERY_OFFSET] = p->replica.log_start;
-		op->out[QUERY_EPOCH] = epoch_cache_at(&p->epochs, p->replica.log_start);
-		break;
 	case AT_TIERED:
-	case AT_PENDING: break;
+	case AT_PENDING:
+		op->out[QUERY_OFFSET] = find_boundary(op, p);
+		if (op->out[QUERY_OFFSET] >= 0)
+			op->out[QUERY_EPOCH] = remote_lookup_get_epoch(p, op->out[QUERY_OFFSET]);
+		break;
 	default: by_time(op, p, bound); break;
 	}
 }
@@ -108,7 +138,7 @@ static void at_latest(struct query_op *op, const struct partition *p, int64_t bo
 	}
 	op->out[QUERY_OFFSET] = bound;
 	/* No record has the epoch of a copy, so a consumer could not check its position by it. */
-	op->out[QUERY_EPOCH] = p->mirroring.is_copy ? epoch_cache_at(&p->epochs, bound - 1)
+	op->out[QUERY_EPOCH] = p->mirroring.is_copy ? remote_lookup_get_epoch(p, bound - 1)
 						    : p->replica.leader_epoch;
 }
 
@@ -116,18 +146,17 @@ static void at_latest(struct query_op *op, const struct partition *p, int64_t bo
 static void by_time(struct query_op *op, struct partition *p, int64_t bound)
 {
 	struct plog_time found = { .offset = -1 };
-	int64_t *timestamp_ms = &op->in[QUERY_TIMESTAMP], max_ms;
+	int64_t *timestamp_ms = &op->in[QUERY_TIMESTAMP];
 	enum err e = ERR_OK;
 
 	/* A retry searches for the same time, or it could chase a busy log for ever. */
-	if (*timestamp_ms == AT_MAX_TIME && !(e = plog_get_max_time(p->log, &max_ms)) &&
-	    max_ms >= 0)
-		*timestamp_ms = max_ms;
+	if (*timestamp_ms == AT_MAX_TIME && !(e = remote_lookup_find_max_time(p, &op->search)) &&
+	    op->search.max_ms >= 0)
+		*timestamp_ms = op->search.max_ms;
 	if (*timestamp_ms != AT_MAX_TIME)
-		e = plog_find_time(p->log, *timestamp_ms, bound, &found);
-	op->is_pending = e == ERR_PENDING;
+		e = remote_lookup_find_time(p, &op->search, *timestamp_ms, bound, &found);
 	if (e) {
-		op->error = KERR_KAFKA_STORAGE_ERROR;
+		note_lookup_error(op, p, e);
 		return;
 	}
 	if (found.offset < 0 || found.offset >= bound) {
@@ -144,12 +173,19 @@ static void by_time(struct query_op *op, struct partition *p, int64_t bound)
  * its log against. */
 void query_epoch_end(struct query_op *op, struct partition *p)
 {
+	int32_t epoch = (int32_t)op->in[QUERY_ASKED_EPOCH];
 	struct epoch_entry end;
+	enum err e;
 
 	op->out[QUERY_OFFSET] = op->out[QUERY_EPOCH] = -1;
 	if ((op->error = ask_leader(op, p)) != KERR_NONE)
 		return;
-	end = partition_find_epoch_end(p, (int32_t)op->in[0]);
+	if (op->in[QUERY_REPLICA] >= 0) {
+		end = partition_find_epoch_end(p, epoch);
+	} else if ((e = remote_lookup_find_epoch_end(p, epoch, INT64_MAX, &end))) {
+		note_lookup_error(op, p, e);
+		return;
+	}
 	op->out[QUERY_EPOCH] = end.epoch;
 	op->out[QUERY_OFFSET] = end.start_offset;
 }

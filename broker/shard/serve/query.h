@@ -7,6 +7,7 @@
 #include "broker/shard/base/call.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/serve/cold_read.h"
+#include "broker/shard/tier/remote_lookup.h"
 
 struct query_op {
 	struct query_op *next; /* of the call */
@@ -16,6 +17,9 @@ struct query_op {
 	int64_t in[3];
 	enum kerr error;
 	bool is_pending; /* set by `answer` after ERR_PENDING: it runs again (cold_read.h) */
+	int32_t timeout_ms;  /* for the object store; 0: the broker's */
+	int64_t deadline_ms; /* 0: it has not waited */
+	struct time_search search;
 	int64_t out[3];
 	void *data; /* further answers: memory given by the asker */
 	void *slot; /* the asker's */
@@ -33,8 +37,9 @@ struct query_call {
 void query_call_work(struct call *);
 
 enum { QUERY_REPLICA = 0, QUERY_TIMESTAMP = 1, QUERY_COMMITTED = 2 }; /* in[] of query_offset */
+enum { QUERY_ASKED_EPOCH = 1 };
 /* Where query_offset and query_epoch_end leave their answers in out[]. */
 enum { QUERY_OFFSET = 0, QUERY_FOUND_MS = 1, QUERY_EPOCH = 2 };
 void query_offset(struct query_op *, struct partition *); /* ListOffsets */
-/* OffsetForLeaderEpoch; in[0] is the epoch. */
+/* OffsetForLeaderEpoch; in[] has QUERY_REPLICA and QUERY_ASKED_EPOCH. */
 void query_epoch_end(struct query_op *, struct partition *);

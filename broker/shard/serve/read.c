@@ -19,8 +19,11 @@
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/space.h"
+#include "broker/shard/tier/remote_lookup.h"
+#include "broker/shard/tier/remote_read.h"
 #include "common/base/mark.h"
 
+#define CONSUMER_ID (-1)
 #define PRODUCERS_MAX 10000    /* about 1 MB, at most 3 */
 #define COPIED_BYTES_MAX 65536 /* of one call: no queue limit counts these copies */
 
@@ -28,15 +31,15 @@ static void work(struct call *);
 static void go_back(struct read_call *);
 static void read_all(struct read_call *, bool only_woken);
 static void read_one(struct read_call *, struct read_op *, bool min_one, int64_t budget);
-static bool know_transactions(struct read_op *, struct partition *);
-static void tell_aborted(struct read_op *, const struct partition *);
+static bool know_transactions(const struct read_call *, struct read_op *, struct partition *);
+static void tell_aborted(struct read_op *, const struct aborted *);
 static bool lacks_producers(const struct read_op *, const struct partition *);
 static bool is_throttled(const struct read_call *, const struct read_op *, struct partition *,
 			 int64_t *max);
 static void charge_throttles(const struct read_call *, const struct read_op *, struct partition *);
 static enum kerr check(const struct read_call *, struct read_op *, const struct partition *);
 static enum kerr check_follower(const struct read_call *, const struct partition *);
-static bool diverges(struct read_op *, const struct partition *);
+static bool diverges(const struct read_call *, struct read_op *, const struct partition *);
 static void cancel_arrives(struct mail *);
 static void cancel_returns(struct mail *);
 
@@ -121,7 +124,7 @@ static void count_disk_wait(struct read_call *c, bool has_cold)
 
 /* Reads in the order of the request, within the limits of read_limit.c.  When a limit holds records
  * back, waiting for min_bytes would not bring them: the response is due.  So it is with records
- * that the page cache does not keep. */
+ * that the page cache does not keep, and with remote ones, which would pin their cache. */
 static void read_all(struct read_call *c, bool only_woken)
 {
 	struct read_budget budget = { .left = c->bytes_max };
@@ -137,10 +140,11 @@ static void read_all(struct read_call *c, bool only_woken)
 			read_one(c, op, !budget.has_records, budget.is_full ? 0 : budget.left);
 			is_urgent |= op->woken == READ_NEWS && !c->ends_soon;
 			is_urgent |=
-				op->data.cold || (c->waits_for_disk && was_cold && !op->is_cold);
+				op->data.cold || (op->is_remote && op->data.n > 0) || (c->waits_for_disk && was_cold && !op->is_cold);
 		}
 		op->woken = READ_ASLEEP;
-		is_urgent |= op->error != KERR_NONE || op->diverging.epoch != EPOCH_NONE ||
+		/* Java retries at once, so an error of the store waits for the fetch's timeout. */
+		is_urgent |= (op->error != KERR_NONE && !op->is_remote) || op->diverging.epoch != EPOCH_NONE ||
 			     op->producers || op->preferred_replica >= 0;
 		has_cold |= op->is_cold;
 		c->last_cold = op->is_cold ? op : c->last_cold;
@@ -158,18 +162,38 @@ static void read_all(struct read_call *c, bool only_woken)
 	c->found = is_urgent ? READ_URGENT : bytes >= c->threshold ? READ_ENOUGH : READ_LITTLE;
 }
 
-static void tell_offsets(struct read_op *op, const struct partition *p)
+static int64_t get_start(const struct read_call *c, const struct partition *p)
+{
+	return c->replica >= 0 ? p->replica.log_start : partition_get_start(p);
+}
+
+/* A follower may have dropped records before its metadata shows their upload, so only the leader
+ * can tell a consumer that they are gone. */
+static enum kerr check_start(const struct read_call *c, const struct read_op *op,
+			     const struct partition *p)
+{
+	if (op->offset < p->replica.log_start && c->replica == CONSUMER_ID &&
+	    p->shard->broker->object_store && !partition_is_leader(p)) {
+		const struct remote_log *remote = partition_get_remote(p);
+
+		if (!remote || op->offset >= remote->end)
+			return KERR_NOT_LEADER_OR_FOLLOWER;
+	}
+	return op->offset < get_start(c, p) ? KERR_OFFSET_OUT_OF_RANGE : KERR_NONE;
+}
+
+static void tell_offsets(const struct read_call *c, struct read_op *op, const struct partition *p)
 {
 	op->high_watermark = p->replica.high_watermark;
 	op->last_stable = partition_last_stable(p);
-	op->log_start = p->replica.log_start;
+	op->log_start = get_start(c, p);
 }
 
 static void tell_divergence(const struct read_call *c, struct read_op *op, struct partition *p)
 {
 	if (c->replica < 0 || !reconcile_favour_follower(p, c->replica, c->replica_epoch,
 							 op->offset, op->last_fetched_epoch)) {
-		tell_offsets(op, p);
+		tell_offsets(c, op, p);
 		return;
 	}
 	op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
@@ -207,6 +231,36 @@ static void wait_for_disk(struct read_op *op, const struct partition *p)
 	op->is_cold = op->has_more = op->error == KERR_NONE;
 }
 
+static void wait_for_store(struct read_op *op, const struct partition *p, enum err e)
+{
+	if (e == ERR_PENDING) {
+		wait_for_disk(op, p);
+		op->is_remote = op->has_rest = op->is_cold;
+		return;
+	}
+	op->error = KERR_KAFKA_STORAGE_ERROR;
+	op->is_remote = op->has_more = true;
+	op->has_rest = false;
+}
+
+/* False: the local log has the next records, from range->offset on. */
+static bool read_remote(const struct read_call *c, struct read_op *op, const struct partition *p,
+			struct read_range *range)
+{
+	const struct aborted *aborted = NULL;
+	enum err e = remote_read_records(p, range, &op->data, &aborted);
+
+	if (e == ERR_NOT_FOUND)
+		return false;
+	op->is_remote = true;
+	op->has_rest = op->data.n == 0 || op->data.next_offset < range->bound;
+	if (e)
+		wait_for_store(op, p, e);
+	else if (c->committed_only)
+		tell_aborted(op, aborted);
+	return true;
+}
+
 /* A follower that catches up copies the files, segment by segment. */
 static bool read_cached(struct read_call *c, struct read_op *op, const struct partition *p,
 			int64_t bound, int64_t max)
@@ -236,6 +290,7 @@ static void read_records(struct read_call *c, struct read_op *op, struct partiti
 {
 	const struct replica *r = &p->replica;
 	int64_t bound = read_bound(c, p), max = i64_min(op->max_bytes, budget);
+	struct read_range range = { op->offset, bound, max, min_one };
 	enum err e = ERR_OK;
 
 	op->has_more = op->has_rest = op->offset < bound;
@@ -243,10 +298,12 @@ static void read_records(struct read_call *c, struct read_op *op, struct partiti
 		return;
 	if (!op->has_more || (max <= 0 && !min_one) || is_throttled(c, op, p, &max))
 		return;
-	if ((op->error = scrubbing_admits(p, op->offset, &bound)) != KERR_NONE)
+	if (op->offset < r->log_start && c->replica < 0 && read_remote(c, op, p, &range))
+		return;
+	if ((op->error = scrubbing_admits(p, range.offset, &bound)) != KERR_NONE)
 		return;
 	if (!read_cached(c, op, p, bound, max))
-		e = (c->replica >= 0 ? plog_read : plog_read_records)(p->log, op->offset, bound,
+		e = (c->replica >= 0 ? plog_read : plog_read_records)(p->log, range.offset, bound,
 								      max, min_one, &op->data);
 	op->has_rest = op->data.n == 0 || op->data.next_offset < bound;
 	op->has_holes = c->replica >= 0 && plog_has_holes(p->log);
@@ -261,8 +318,8 @@ static void read_records(struct read_call *c, struct read_op *op, struct partiti
 	else if (e)
 		op->error = KERR_KAFKA_STORAGE_ERROR;
 	else if (c->committed_only)
-		tell_aborted(op, p);
-	if (e == ERR_CORRUPT && scrubbing_suspect(p, op->offset))
+		tell_aborted(op, &p->aborted);
+	if (e == ERR_CORRUPT && scrubbing_suspect(p, range.offset))
 		return; /* the reader retries until the batch is repaired */
 	if (op->error == KERR_KAFKA_STORAGE_ERROR && e != ERR_NOFILES)
 		partition_fail(p, e);
@@ -278,7 +335,7 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	op->high_watermark = op->last_stable = op->log_start = -1;
 	op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
 	op->leader = op->leader_epoch_now = op->preferred_replica = -1;
-	op->has_more = op->has_rest = op->is_cold = op->is_streamed = false;
+	op->has_more = op->has_rest = op->is_cold = op->is_remote = op->is_streamed = false;
 	op->counts = p ? p->counts : NULL;
 	op->overcounted = p ? &p->overcounted[c->replica >= 0] : NULL;
 	op->load = p && c->replica < 0 && partition_is_leader(p) ? &p->load : NULL;
@@ -289,11 +346,13 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	r = &p->replica;
 	if (c->replica >= 0)
 		stream_update_fetch(p, c, op);
-	if (op->last_fetched_epoch >= 0 && diverges(op, p)) {
+	if ((op->error = check_start(c, op, p)) != KERR_NONE)
+		return;
+	if (op->last_fetched_epoch >= 0 && diverges(c, op, p)) {
 		tell_divergence(c, op, p);
 		return;
 	}
-	if (op->error == KERR_NONE && (op->offset < r->log_start || op->offset > r->log_end))
+	if (op->error == KERR_NONE && !op->is_cold && op->offset > r->log_end)
 		op->error = KERR_OFFSET_OUT_OF_RANGE;
 	if (op->error != KERR_NONE)
 		return;
@@ -305,10 +364,10 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	if (c->subscribes && !op->is_streamed)
 		read_notice_subscribe(p, c->replica >= 0 ? READER_FOLLOWER : READER_CONSUMER,
 				      c->call.from);
-	if (c->committed_only && !know_transactions(op, p))
+	if (c->committed_only && !know_transactions(c, op, p))
 		return;
-	tell_offsets(op, p);
-	if (!op->is_streamed && !redirect_consumer(c, op, p))
+	tell_offsets(c, op, p);
+	if (!op->is_streamed && !op->is_cold && !redirect_consumer(c, op, p))
 		read_records(c, op, p, min_one, budget);
 }
 
@@ -324,12 +383,12 @@ static void charge_throttles(const struct read_call *c, const struct read_op *op
 }
 
 /* After a truncation they may have to be read back first. */
-static bool know_transactions(struct read_op *op, struct partition *p)
+static bool know_transactions(const struct read_call *c, struct read_op *op, struct partition *p)
 {
 	enum err e = partition_know_producers(p);
 
 	if (e == ERR_PENDING) {
-		tell_offsets(op, p);
+		tell_offsets(c, op, p);
 		op->last_stable = -1; /* unknown */
 		wait_for_disk(op, p);
 	} else if (e) {
@@ -340,16 +399,16 @@ static bool know_transactions(struct read_op *op, struct partition *p)
 	return !e;
 }
 
-static void tell_aborted(struct read_op *op, const struct partition *p)
+static void tell_aborted(struct read_op *op, const struct aborted *all)
 {
-	int32_t first, n = aborted_within(&p->aborted, op->offset, op->data.next_offset, &first);
+	int32_t first, n = aborted_within(all, op->offset, op->data.next_offset, &first);
 
 	if (op->data.n == 0 || n == 0)
 		return;
 	op->aborted = mem_alloc((size_t)n * sizeof(op->aborted[0]));
 	for (int32_t i = first; i < first + n; i++)
-		if (p->aborted.v[i].first_offset < op->data.next_offset)
-			op->aborted[op->n_aborted++] = p->aborted.v[i];
+		if (all->v[i].first_offset < op->data.next_offset)
+			op->aborted[op->n_aborted++] = all->v[i];
 }
 
 /* While we have to read them back ourselves, nobody waits for them. */
@@ -425,11 +484,18 @@ static enum kerr check_follower(const struct read_call *c, const struct partitio
 }
 
 /* True: the answer is a diverging epoch, or an error, and carries no records (KIP-595). */
-static bool diverges(struct read_op *op, const struct partition *p)
+static bool diverges(const struct read_call *c, struct read_op *op, const struct partition *p)
 {
 	struct epoch_entry end = partition_find_epoch_end(p, op->last_fetched_epoch);
+	enum err e = ERR_OK;
 
-	if (end.epoch == EPOCH_NONE || op->offset < p->replica.log_start) {
+	if (c->replica < 0)
+		e = remote_lookup_find_epoch_end(p, op->last_fetched_epoch, op->offset, &end);
+	if (e) {
+		wait_for_store(op, p, e);
+		return false;
+	}
+	if (end.epoch == EPOCH_NONE) {
 		op->error = KERR_OFFSET_OUT_OF_RANGE;
 		return false;
 	}

@@ -51,6 +51,7 @@ struct read_op {
 	bool has_more;  /* there are records behind `offset`, whether or not it was given any */
 	bool has_rest;  /* there are records behind `data` */
 	bool is_cold;   /* its records are being loaded, or its log is lent (cold_read.h) */
+	bool is_remote; /* its records, its wait or its error come from the object store */
 	bool is_streamed; /* a stream carries its records and its high watermark */
 	int64_t granted; /* bytes of `data` that the response has room for */
 	struct metric *counts; /* the topic's; NULL: it is not here */

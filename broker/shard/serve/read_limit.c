@@ -12,6 +12,7 @@
 #include "broker/shard/serve/cold_read.h"
 #include "broker/shard/serve/read.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/tier/remote_read.h"
 #include "common/base/mark.h"
 
 int64_t read_budget_take(struct read_budget *b, const struct read_op *op)
@@ -37,11 +38,15 @@ static struct plog_read read_granted(const struct read_call *c, const struct rea
 				     struct partition *p)
 {
 	int64_t from = i64_max(op->offset, op->data.first_offset);
+	struct read_range range = { from, op->data.next_offset, op->granted, false };
 	struct plog_read data;
 
 	if (op->granted == 0 || !p || p->state != PARTITION_OPEN ||
-	    p->replica.leader_epoch != op->leader_epoch_now ||
-	    (c->replica >= 0 ? plog_read : plog_read_records)(p->log, from, op->data.next_offset,
+	    p->replica.leader_epoch != op->leader_epoch_now)
+		return (struct plog_read){ 0 };
+	if (op->is_remote)
+		return remote_read_records(p, &range, &data, NULL) ? (struct plog_read){ 0 } : data;
+	if ((c->replica >= 0 ? plog_read : plog_read_records)(p->log, from, op->data.next_offset,
 							      op->granted, false, &data))
 		return (struct plog_read){ 0 };
 	cold_read_note_disk(p, &data);
@@ -57,6 +62,8 @@ static void shorten_read(const struct read_call *c, struct read_op *op)
 	MARK(fetch_read_shortened);
 	if (p)
 		p->overcounted[c->replica >= 0] += op->data.n - data.n;
+	if (p && p->state == PARTITION_OPEN && op->is_remote && data.n == 0)
+		remote_read_keep_rest(p, op->offset);
 	file_put(op->data.file);
 	buf_put(op->cached);
 	op->cached = NULL;

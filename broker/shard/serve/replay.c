@@ -6,6 +6,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/serve/cold_read.h"
+#include "broker/shard/tier/remote_read.h"
 #include "common/base/log.h"
 #include "common/wire/codec.h"
 
@@ -51,7 +52,7 @@ struct replay *replay_start(struct partition *p, int64_t from, int64_t to,
 			      .p = p,
 			      .ops = ops,
 			      .arg = arg,
-			      .next = i64_max(from, plog_start(p->log)),
+			      .next = i64_max(from, partition_get_start(p)),
 			      .to = to };
 	r->codecs = codec_state_new();
 	codec_buf_init(&r->inflated, INFLATED_BYTES_MAX);
@@ -77,13 +78,16 @@ static void resume_replay(struct disk_waiter *w)
 
 static void go_on(struct replay *r)
 {
+	struct read_range range = { r->next, r->to, SLICE_BYTES, true };
 	enum err e;
 
 	if (r->next >= r->to) {
 		end(r, ERR_OK);
 		return;
 	}
-	e = plog_read(r->p->log, r->next, r->to, SLICE_BYTES, true, &r->span);
+	e = remote_read_records(r->p, &range, &r->span, NULL);
+	if (e == ERR_NOT_FOUND)
+		e = plog_read(r->p->log, range.offset, r->to, SLICE_BYTES, true, &r->span);
 	r->job.bytes = r->span.n;
 	if (e == ERR_PENDING && cold_read_is_served(r->p)) {
 		cold_read_wait(r->p, &r->waiter, resume_replay);
