@@ -258,6 +258,7 @@ static enum kerr read_chunk(struct scan *s, int64_t offset, int64_t bound)
 	if (!e && s->acquisition.position < s->chunk.next_offset)
 		remote_read_keep_rest(s->leader->partition, s->acquisition.position);
 	file_put(s->chunk.file);
+	s->op->has_store_error = e != ERR_OK;
 	return e ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
 }
 
@@ -300,6 +301,7 @@ void leader_acquire(struct share_leader *l, struct share_op *op, struct lock_hol
 	enum kerr e;
 
 	leader_count_disk_wait(op);
+	op->has_store_error = false;
 	e = load_transactions(&s);
 	bound = leader_get_bound(l);
 	while (!e && !s.is_over && (offset = acquisition_find_next(&s.acquisition)) < bound)

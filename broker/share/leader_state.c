@@ -116,12 +116,14 @@ static enum err resolve_start(struct share_leader *l, int64_t *start)
 	enum err e = ERR_OK;
 
 	if (l->conf.reset == SHARE_RESET_BY_DURATION)
-		e = remote_lookup_find_time(p, &l->start_search, i64_max(since_ms, 0), p->replica.log_end, &found);
+		e = remote_lookup_find_time(p, &l->start_search, i64_max(since_ms, 0),
+					    p->replica.log_end, &found);
 	if (e != ERR_PENDING)
 		l->start_search = (struct time_search){ 0 };
 	if (l->conf.reset == SHARE_RESET_EARLIEST)
 		found.offset = partition_get_start(p);
-	*start = i64_max(found.offset >= 0 ? found.offset : l->latest_offset, partition_get_start(p));
+	*start = i64_max(found.offset >= 0 ? found.offset : l->latest_offset,
+			 partition_get_start(p));
 	return e;
 }
 

@@ -29,6 +29,7 @@ static void set_result(struct share_op *op, enum kerr e, const char *message)
 	const struct image_partition *now;
 
 	op->error = e;
+	op->has_store_error = false;
 	op->message = message;
 	op->leader = op->leader_epoch = -1;
 	if (e != KERR_NOT_LEADER_OR_FOLLOWER || !s->image)
@@ -148,6 +149,8 @@ static bool has_min_bytes(const struct share_call *c)
 	for (struct share_op *op = c->ops; op && bytes < c->min_bytes; op = op->next) {
 		int64_t next = op->at ? leader_find_available(op->at) : -1;
 
+		if (next >= 0 && next < op->at->partition->replica.log_start)
+			return true; /* remote records are not worth a wait for newer ones */
 		if (next >= 0)
 			bytes += plog_bytes_between(op->at->partition->log, next,
 						    leader_get_bound(op->at));
@@ -176,7 +179,7 @@ static bool try_call(struct share_call *c, bool is_last_try)
 	for (struct share_op *op = c->ops; op; op = op->next) {
 		if (op->at && may_acquire && atomic_load(&c->budget->records) > 0)
 			acquire(op);
-		has_error |= op->error != KERR_NONE;
+		has_error |= op->error != KERR_NONE && !op->has_store_error;
 	}
 	return has_error || atomic_load(&c->budget->has_records) ||
 	       atomic_load(&c->budget->records) <= 0;

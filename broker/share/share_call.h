@@ -32,6 +32,7 @@ struct share_op {
 	struct acquired_range *acquired;
 	struct plog_read *spans;
 	int32_t n_acquired, n_spans;
+	bool has_store_error; /* it is reported after the wait, because clients retry at once */
 	bool must_confirm; /* the records may be sent only after a SHARE_CONFIRM */
 	int64_t log_end_at_arrival, locked_until_ms;
 	int64_t disk_wait_us, cold_since_us; /* the latter: 0 unless its records are cold */

@@ -139,13 +139,14 @@ static void read_all(struct read_call *c, bool only_woken)
 			read_op_release(op);
 			read_one(c, op, !budget.has_records, budget.is_full ? 0 : budget.left);
 			is_urgent |= op->woken == READ_NEWS && !c->ends_soon;
-			is_urgent |=
-				op->data.cold || (op->is_remote && op->data.n > 0) || (c->waits_for_disk && was_cold && !op->is_cold);
+			is_urgent |= op->data.cold || (op->is_remote && op->data.n > 0) ||
+				     (c->waits_for_disk && was_cold && !op->is_cold);
 		}
 		op->woken = READ_ASLEEP;
 		/* Java retries at once, so an error of the store waits for the fetch's timeout. */
-		is_urgent |= (op->error != KERR_NONE && !op->is_remote) || op->diverging.epoch != EPOCH_NONE ||
-			     op->producers || op->preferred_replica >= 0;
+		is_urgent |= (op->error != KERR_NONE && !op->is_remote) ||
+			     op->diverging.epoch != EPOCH_NONE || op->producers ||
+			     op->preferred_replica >= 0;
 		has_cold |= op->is_cold;
 		c->last_cold = op->is_cold ? op : c->last_cold;
 		if (!op->has_more || op->is_cold)

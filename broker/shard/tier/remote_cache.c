@@ -27,10 +27,10 @@
 #define LOG_FILES_PER_CHUNK 4 /* the cache's descriptors, relative to those of the logs */
 #define BUSY_TICK_MS 50       /* within the burst of the throttle */
 #define IDLE_TICK_MS 500
-#define WAKE_US 500000       /* waiting readers renew their requests and check their deadlines */
-#define QUEUED_US 2000000    /* a request that is not renewed is dropped */
-#define UNUSED_US 25000000   /* so most files are gone before the kernel writes them back */
-#define WARM_US 500000       /* for so long a chunk that a job has read counts as warm */
+#define WAKE_US 500000     /* waiting readers renew their requests and check their deadlines */
+#define QUEUED_US 2000000  /* a request that is not renewed is dropped */
+#define UNUSED_US 25000000 /* so most files are gone before the kernel writes them back */
+#define WARM_US 500000     /* for so long a chunk that a job has read counts as warm */
 #define AVOID_DIR_US 10000000
 #define BACKOFF_MIN_US 250000
 #define BACKOFF_MAX_US 4000000
@@ -217,8 +217,8 @@ static void run_download(struct job *job)
 
 	text_init(&why, e->why, STORE_WHY_BYTES);
 	if (is_index(e))
-		e->error =
-			remote_index_download(&e->index, b->object_store, &object, e->part.end, &why);
+		e->error = remote_index_download(&e->index, b->object_store, &object, e->part.end,
+						 &why);
 	else
 		e->error = download_chunk(e, &object, &why);
 }
@@ -560,7 +560,8 @@ static struct remote_cache *create_cache(const struct shard *s)
 
 	cache->budget = (struct cache_budget){
 		.pools[POOL_INDEXES] = { .bytes_max = INDEX_POOL_BYTES, .slots_max = INDEXES_MAX },
-		.pools[POOL_DISK] = { .bytes_max = b->conf->tier.cache_bytes, .slots_max = n_files },
+		.pools[POOL_DISK] = { .bytes_max = b->conf->tier.cache_bytes,
+				      .slots_max = n_files },
 		.pools[POOL_MEMORY] = { .bytes_max = MEMORY_POOL_BYTES, .slots_max = CHUNKS_MAX },
 		.loads_max = b->conf->tier.n_downloads,
 		.is_pinned = is_being_sent,

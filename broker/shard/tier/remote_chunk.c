@@ -60,8 +60,8 @@ enum err remote_chunk_download(struct remote_chunk *c, struct store *store,
 			       struct text *why)
 {
 	char key[STORE_KEY_BYTES];
-	enum err e =
-		tier_download_chunk(store, object, part, (struct store_sink){ append_bytes, c }, why);
+	enum err e = tier_download_chunk(store, object, part,
+					 (struct store_sink){ append_bytes, c }, why);
 
 	if (e)
 		return e;

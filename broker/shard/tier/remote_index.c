@@ -13,8 +13,9 @@ static void copy_aborted(struct aborted *to, const Weir__TierRecords *from)
 	to->n = to->cap = (int32_t)from->n_aborted_markers;
 	to->v = to->n > 0 ? mem_alloc((size_t)to->n * sizeof(*to->v)) : NULL;
 	for (int32_t i = to->n - 1; i >= 0; i--) {
-		to->v[i] = (struct aborted_txn){ from->aborted_producers[i], from->aborted_firsts[i],
-						 from->aborted_markers[i], last_stable };
+		to->v[i] =
+			(struct aborted_txn){ from->aborted_producers[i], from->aborted_firsts[i],
+					      from->aborted_markers[i], last_stable };
 		last_stable = i64_min(last_stable, from->aborted_firsts[i]);
 	}
 }

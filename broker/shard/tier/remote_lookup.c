@@ -50,8 +50,8 @@ static enum err search_remote(const struct partition *p, struct time_search *s,
 	enum err e = ERR_OK;
 
 	while (!e && out->offset < 0 && s->from < p->replica.log_start) {
-		int32_t place = remote_log_find_time(remote, remote_log_find_offset(remote, s->from),
-						     timestamp_ms);
+		int32_t place = remote_log_find_time(
+			remote, remote_log_find_offset(remote, s->from), timestamp_ms);
 		struct remote_segment segment;
 
 		if (place == remote->n_segments) /* the record may be in a gap between the tiers */
@@ -180,7 +180,8 @@ enum err remote_lookup_find_epoch_end(const struct partition *p, int32_t epoch, 
 	if (place > 0 && remote_log_get_segment(remote, place - 1).last_epoch >= 0)
 		out->epoch = remote_log_get_segment(remote, place - 1).last_epoch;
 	for (; e == ERR_NOT_FOUND && place < remote->n_segments; place++)
-		e = find_end_in_segment(p, remote_log_get_segment(remote, place), epoch, enough, out);
+		e = find_end_in_segment(p, remote_log_get_segment(remote, place), epoch, enough,
+					out);
 	if (e != ERR_NOT_FOUND)
 		return e;
 	if (remote->end < p->replica.log_start)

@@ -52,7 +52,8 @@ static enum err read_chunk(const struct partition *p, const struct remote_segmen
 			   struct remote_index *index, struct read_range range,
 			   struct plog_read *out)
 {
-	const struct tier_chunk *part = &index->chunks[remote_index_find_chunk(index, range.offset)];
+	const struct tier_chunk *part =
+		&index->chunks[remote_index_find_chunk(index, range.offset)];
 	struct chunk_visit visit = { .partition_key = partition_key(p->topic_id, p->number),
 				     .base = part->base,
 				     .end = i64_min(part->end, segment->end) };

@@ -361,7 +361,7 @@ bool disk_copy_out(struct file *f, int64_t at, size_t n, void *to)
 	struct inode *i;
 	size_t got;
 
-	if (f->buffered_from > 0)
+	if (f->buffered_from > 0 || !f->ops->open) /* some or all of it is in memory */
 		return f->ops->read(f, to, n, at, &got) == ERR_OK && got == n;
 	i = handle_of(f)->inode;
 	if (at + (int64_t)n > i->n || fails(handle_of(f)->disk, DISK_READ, i->device))
