@@ -28,6 +28,7 @@
 #define FULL_QUEUE_MESSAGES 50000        /* half of queued.min.messages */
 #define FULL_QUEUE_BYTES (16 << 20)      /* half of queued.max.messages.kbytes */
 #define WAKE_MS 5
+#define STALL_MS 5000
 
 struct consume_printer {
 	struct consume state;
@@ -408,10 +409,13 @@ static rd_kafka_message_t *take_queued_message(struct consume_printer *r)
 static rd_kafka_message_t *wait_for_message(struct consume_printer *r)
 {
 	struct consume *c = &r->state;
-	int64_t began_ms = cli_now_ms();
+	int64_t began_ms = cli_now_ms(), stall_ms = i64_min(STALL_MS, c->cli->timeout_ms);
+	bool was_stalled = c->idle_ms >= stall_ms;
 	rd_kafka_message_t *m = poll_message(r, POLL_MS);
 
 	c->idle_ms += i64_min(cli_now_ms() - began_ms, POLL_MS);
+	if (!m && !was_stalled && c->idle_ms >= stall_ms)
+		consume_watch_explain_stall(c);
 	if (!m && record_output_is_closed(&c->printer.output))
 		c->printer.output.error = EPIPE;
 	else if (!m && !c->follows && !c->code && c->idle_ms > i64_max(c->cli->timeout_ms, POLL_MS))

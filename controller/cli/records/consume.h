@@ -104,4 +104,6 @@ must_check int consume_watch_start(struct consume *);
 void consume_watch_check(struct consume *);
 void consume_watch_note_record(struct consume *, struct consume_partition *,
 			       const rd_kafka_message_t *);
+/* Warns if a leader reports a storage error, which librdkafka retries in silence. */
+void consume_watch_explain_stall(struct consume *);
 void consume_watch_stop(struct consume *);

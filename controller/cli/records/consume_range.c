@@ -99,6 +99,10 @@ static int fail_lookup(struct consume *c, bool is_group, rd_kafka_resp_err_t e,
 {
 	if (is_group)
 		return rdkafka_fail(c->cli, e, "read the offsets of group %s", c->group);
+	if (e == RD_KAFKA_RESP_ERR_KAFKA_STORAGE_ERROR)
+		return cli_fail(c->cli, CLI_UNREACHABLE,
+				"a partition's leader cannot read from its disk or from the object "
+				"store; weir cluster check names the cause");
 	if (record_client_is_transient(e))
 		return cli_fail(c->cli, CLI_UNREACHABLE,
 				"a partition's leader did not report its offsets within --timeout "

@@ -4,6 +4,7 @@
  * at the old offset and skips the new records below it.  So the topic ids are compared here, and
  * after a change of leader the last record that was read is read again. */
 #include "common/base/crc32c.h"
+#include "common/wire/kerr.h"
 #include "controller/cli/client/cluster.h"
 #include "controller/cli/records/consume.h"
 #include "controller/cli/records/record_lookup.h"
@@ -13,6 +14,7 @@
 
 #define METADATA_MS 2000
 #define LOOKUP_MS 5000
+#define PROBES_MAX 8
 
 struct consume_watch {
 	const char **topics;
@@ -68,6 +70,56 @@ void consume_watch_note_record(struct consume *c, struct consume_partition *p,
 	p->last.offset = m->offset;
 	p->last.hash = hash_record(m);
 	p->last.broker = broker;
+}
+
+/* ---- stalls ---------------------------------------------------------------------------------- */
+
+/* Returns the offset that the partition waits for; -1: it is known to be at its end. */
+static int64_t find_awaited_offset(const struct consume *c, const struct consume_partition *p)
+{
+	int64_t offset = i64_max(p->from, p->last.offset + 1), start, end = -1;
+
+	(void)rd_kafka_get_watermark_offsets(c->client, p->topic->name, p->id, &start, &end);
+	return p->is_reading && (end < 0 || offset < end) ? offset : -1;
+}
+
+/* True: the leader can read at that offset. */
+static bool probe_partition(struct cli *cli, const struct consume_partition *p, int64_t offset)
+{
+	struct partition_query query = { .topic = str_of(p->topic->name),
+					 .partition = p->id,
+					 .position = offset,
+					 .leader_epoch = -1 };
+	int32_t leader = cluster_find_leader(cli, query.topic, p->id);
+	struct fetch_response out;
+	struct kafka_call call = requests_build_fetch(
+		&cli->mem, &query, 1, (struct fetch_limits){ .partition_bytes = 1 }, &out);
+
+	if (leader < 0 || cluster_request(cli, leader, call, LOOKUP_MS) || out.n_responses != 1 ||
+	    out.responses->n_partitions != 1)
+		return false;
+	if (out.responses->partitions->error_code == KERR_KAFKA_STORAGE_ERROR)
+		fprintf(stderr,
+			"warning: broker %d cannot read %s-%d at offset %" PRId64 " from its disk or "
+			"from the object store; weir cluster check names the cause\n",
+			leader, p->topic->name, p->id, offset);
+	return out.responses->partitions->error_code == KERR_NONE;
+}
+
+void consume_watch_explain_stall(struct consume *c)
+{
+	struct arena_mark mark = arena_mark(&c->cli->mem);
+	int n_left = c->watch->has_metadata ? PROBES_MAX : 0;
+
+	for (const struct consume_topic *t = c->topics; t < c->topics + c->n_topics; t++)
+		for (int32_t id = 0; id < t->cap && n_left > 0; id++) {
+			const struct consume_partition *p = t->partitions[id];
+			int64_t offset = p ? find_awaited_offset(c, p) : -1;
+
+			if (offset >= 0)
+				n_left = probe_partition(c->cli, p, offset) ? n_left - 1 : 0;
+		}
+	arena_release(&c->cli->mem, mark);
 }
 
 /* ---- metadata -------------------------------------------------------------------------------- */
