@@ -34,6 +34,7 @@
 #include "broker/share/dead_letters.h"
 #include "broker/link/link.h"
 #include "broker/link/watchdog.h"
+#include "broker/shard/tier/store_monitor.h"
 #include "broker/mirror/bandwidth.h"
 #include "broker/mirror/fetchers.h"
 #include "broker/shard/dirs/dirs.h"
@@ -162,6 +163,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	space_start(p->space);
 	trash_start(b->trash);
 	disk_forecast_start(b->disk_forecast);
+	store_monitor_start(b);
 	compacting_start(b->compacting);
 	copy_pacing_start(b->copy_pacing);
 	load_reporter_start(b->load_reporter);
@@ -224,6 +226,7 @@ static void stop_shards(void *arg)
 		b->shards[0]->env->peers->unlisten(p->listeners[i]);
 	http_server_stop(p->site);
 	decoder_stop(p->decoder);
+	store_monitor_stop(b);
 	if (b->object_store)
 		b->object_store->cancel(b->object_store);
 	client_watch_stop(p->client_watch);
@@ -287,6 +290,7 @@ void boot_free(struct boot *p, bool is_clean)
 	buckets_free(p->broker.buckets);
 	share_sessions_free(p->broker.share_sessions);
 	mirror_limits_free(p->broker.mirror_limits);
+	store_monitor_free(&p->broker);
 	if (p->broker.object_store)
 		p->broker.object_store->destroy(p->broker.object_store);
 	boot_tls_close(p);
@@ -307,6 +311,7 @@ static void close_shards(struct boot *p, bool is_clean)
 	space_stop(p->space);
 	trash_stop(b->trash);
 	disk_forecast_stop(b->disk_forecast);
+	store_monitor_stop(b);
 	compacting_stop(b->compacting);
 	telemetry_stop(b->telemetry);
 	copy_pacing_stop(b->copy_pacing);

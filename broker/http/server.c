@@ -18,6 +18,7 @@
 #include "broker/http/metrics_clients.h"
 #include "broker/http/metrics_detail.h"
 #include "broker/http/metrics_mirrors.h"
+#include "broker/http/metrics_tier.h"
 #include "broker/http/http_authn.h"
 #include "broker/http/groups.h"
 #include "broker/http/metrics.h"
@@ -157,6 +158,7 @@ struct scrape {
 	struct buf *groups; /* with a reference */
 	struct detail *detail;
 	struct mirror_summaries *mirrors; /* owned; NULL: there are none */
+	struct store_metrics tier;
 	struct telemetry_report clients;
 	struct arena clients_mem; /* the store's limits bound it */
 };
@@ -171,6 +173,8 @@ static void fill_metrics(void *arg, struct writer *w)
 	loop_watch_metrics(w, site->watches, site->broker->n_shards);
 	if (s->mirrors)
 		metrics_write_mirrors(w, s->mirrors);
+	if (site->broker->object_store)
+		metrics_write_tier(w, &s->tier);
 	metrics_write_clients(w, &s->clients);
 	if (s->groups)
 		writer_raw(w, s->groups->at, s->groups->len);
@@ -197,6 +201,7 @@ static void find_groups(struct call *call)
 	const struct mirror_summaries *mirrors = mirror_monitor_get(call->to);
 
 	s->groups = groups_last(s->site->groups, s->is_detailed);
+	store_monitor_get_metrics(call->to->broker, &s->tier);
 	if (mirrors)
 		s->mirrors = memcpy(mem_alloc(sizeof(*mirrors)), mirrors, sizeof(*mirrors));
 	if (!s->is_detailed)

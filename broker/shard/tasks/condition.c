@@ -10,6 +10,7 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/tasks/dead_letter_faults.h"
 #include "broker/shard/tasks/service_check.h"
+#include "broker/shard/tier/store_monitor.h"
 #include "broker/shard/tls/tls_findings.h"
 #include "common/audit/audit.h"
 #include "common/base/log.h"
@@ -111,6 +112,7 @@ void condition_fill(struct condition *c, struct broker *b, struct arena *mem)
 	check_token_keys(b, mem, c->message.findings);
 	service_check_report(b, mem, c->message.findings);
 	dead_letter_faults_report(b->dead_letter_faults, mem, c->message.findings);
+	store_monitor_report(b, mem, c->message.findings);
 	audit_add_findings(mem, c->message.findings);
 	findings_merge(mem, c->message.findings, b->mirror_findings);
 	c->message.has_is_clock_unconfirmed = true;
