@@ -137,6 +137,7 @@ const char *flag_example(const struct flag *f)
 		{ "SEPARATOR", ":" },
 		{ "SIDE", "leader" },
 		{ "SIZE", "64KiB" },
+		{ "STORE", "s3://archive/weir" },
 		{ "TEXT", "billing" },
 		{ "TIME", "60s" },
 		{ "TOPIC,...", "orders" },

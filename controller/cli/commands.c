@@ -25,6 +25,7 @@
 	X(log_commands)                                                                            \
 	X(storage_commands)                                                                        \
 	X(backup_commands)                                                                         \
+	X(tier_commands)                                                                           \
 	X(trash_commands)                                                                          \
 	X(mirror_commands)                                                                         \
 	X(local_commands)                                                                          \

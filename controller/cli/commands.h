@@ -129,6 +129,8 @@ int cmd_backup_create(struct cli *);
 int cmd_backup_prune(struct cli *);
 int cmd_backup_verify(struct cli *);
 int cmd_backup_restore(struct cli *);
+int cmd_tier_verify(struct cli *);
+int cmd_tier_restore(struct cli *);
 int cmd_profile_create(struct cli *);
 int cmd_local_up(struct cli *);
 int cmd_local_restart(struct cli *);

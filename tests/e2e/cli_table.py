@@ -100,6 +100,7 @@ CHANGES = (
 ELSEWHERE = {"profile show", "quorum recover", "storage adopt", "partitions resolve",
              "backup create", "backup list", "backup verify", "backup restore",
              "node token list", "node leave", "node reset",    # node_setup.py
+             "tier status", "tier verify", "tier restore",    # cli_tier.py
              "cluster restart",    # cluster_restart.py
              "backup prune", "topics redrive",    # backup_history.py, redrive.py
              "chaos run", "chaos check", "bench produce", "bench consume", "bench latency", "bench app",    # chaos_run.py, bench.py

@@ -83,13 +83,15 @@ static void replace_producer_id(uint8_t *at, struct batch *b)
 }
 
 /* Fills the buffer from the task's position, and moves that on. */
-static int read_chunk(struct appending *a, struct append_task *t, int64_t want)
+static int read_chunk(struct appending *a, struct append_task *t, int64_t offset, int64_t want)
 {
 	const Weir__BackupPartition *saved = saved_of(t);
 	char path[BACKUP_PATH_BYTES];
 	const char *problem;
 
 	a->buffer.n = 0;
+	if (t->reader && offset < t->plan.files_end)
+		return t->reader->read(t, offset, &a->buffer);
 	if (t->file >= saved->n_files) {
 		if (t->file++ > saved->n_files || t->plan.tail.n == 0 ||
 		    !codec_buf_room(&a->buffer, t->plan.tail.n))
@@ -128,7 +130,7 @@ static int read_planned(struct appending *a, struct append_task *t, int64_t offs
 			t->at = 0;
 		}
 		is_tail = t->file >= saved->n_files;
-		code = read_chunk(a, t, want);
+		code = read_chunk(a, t, offset, want);
 		for (size_t i = 0; !code && i < a->buffer.n; i += (size_t)b.size) {
 			(void)batch_view(&b, a->buffer.at + i, (int64_t)(a->buffer.n - i));
 			if (!is_tail && b.base_offset >= t->plan.files_end)
@@ -169,7 +171,7 @@ static int build_append(void *arg, struct backup_task **v, int n, struct kafka_c
 
 		if (t->is_in_doubt)
 			t->log_end = -1;
-		if (t->log_end >= 0 && room <= 0) {
+		if (t->log_end >= 0 && (room <= 0 || (t->reader && t->reader->must_wait(t)))) {
 			v[i]->leader = -1;
 			continue;
 		}

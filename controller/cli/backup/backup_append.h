@@ -6,9 +6,17 @@
 #include "controller/cli/backup/backup_cluster.h"
 #include "controller/cli/backup/backup_plan.h"
 
+struct append_task;
+struct append_reader { /* supplies the batches below plan.files_end in place of files */
+	/* Fills the empty buffer, from the first batch that ends behind `offset`. */
+	int (*read)(const struct append_task *, int64_t offset, struct codec_buf *);
+	bool (*must_wait)(const struct append_task *); /* true after backup_note_problem */
+};
+
 struct append_task {
 	struct backup_task task; /* of the topic that is filled */
 	const Weir__BackupTopic *source;
+	struct append_reader *reader; /* or NULL */
 	struct partition_plan plan;
 	int64_t log_end;  /* the leader's; -1: unknown */
 	bool is_in_doubt; /* a request with records has no good response yet */

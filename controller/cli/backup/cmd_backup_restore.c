@@ -10,6 +10,7 @@
 #include "common/meta/restoring.h"
 #include "controller/cli/backup/backup_append.h"
 #include "controller/cli/backup/backup_offsets.h"
+#include "controller/cli/backup/backup_restore.h"
 #include "controller/cli/backup/backup_rewind.h"
 #include "controller/cli/backup/backup_settings.h"
 #include "controller/cli/commands.h"
@@ -21,6 +22,7 @@
 
 #define CREATE_PARTITIONS_MAX 2000 /* in one request, unless one topic has more */
 #define EXPIRES_SOON_MS (10 * 60 * 1000)
+#define UNFINISHED_NOTE "note: the topics refuse producers until the same command has finished\n"
 #define GRACE_MS (24 * 60 * 60 * 1000)
 
 /* The configs of a topic while it is filled. */
@@ -33,29 +35,7 @@ static const struct {
 	{ "max.message.bytes", "0" },
 };
 
-enum target_state { TARGET_ABSENT, TARGET_RUNNING, TARGET_DONE };
-struct restore_target {
-	Weir__BackupTopic *source;
-	const char *name;
-	const char *origin; /* the mark without its state and --until */
-	enum target_state state;
-	int32_t factor;
-	struct append_task *tasks; /* by partition */
-	const char *note;          /* the configs that differ from the backup's; or NULL */
-};
-struct restore_run {
-	struct cli *cli;
-	struct backup_dir dir;
-	struct backup_cluster cluster;
-	Weir__BackupManifest *manifest;
-	int64_t until_ms, factor;
-	const char *age; /* --until, if it is relative to now; else NULL */
-	struct restore_target *targets;
-	size_t n_targets;
-	int n_active_groups;
-};
-
-static void add_note(struct restore_run *r, struct restore_target *t, struct str text)
+void restore_add_note(struct restore_run *r, struct restore_target *t, struct str text)
 {
 	t->note = t->note ? arena_printf(&r->cli->mem, "%s; %s", t->note, text.at).at : text.at;
 }
@@ -140,6 +120,14 @@ static void adopt_marked_time(struct restore_run *r, const struct restore_target
 	}
 }
 
+int backup_restore_refuse_name(struct cli *cli, const char *existing_topic)
+{
+	return cli_fail(cli, CLI_UNSAFE,
+			"topic %s exists, and a restore never overwrites; use --as for a new "
+			"name, name only the other topics, or delete it. Nothing was changed",
+			existing_topic);
+}
+
 static int check_target(struct restore_run *r, struct restore_target *t, int32_t n_brokers)
 {
 	const struct image_topic *topic = image_topic_named(r->cluster.view.image, str_of(t->name));
@@ -154,23 +142,20 @@ static int check_target(struct restore_run *r, struct restore_target *t, int32_t
 	else if (restore_is_running(mark))
 		return cli_fail(r->cli, CLI_UNSAFE,
 				"topic %s is half filled by another restore (%.*s); repeat that "
-				"with its --generation and --until, or delete the topic",
-				t->name, (int)mark.n, mark.at);
+				"with its %s, or delete the topic",
+				t->name, (int)mark.n, mark.at,
+				r->manifest ? "--generation and --until" : "flags");
 	else if (topic)
-		return cli_fail(
-			r->cli, CLI_UNSAFE,
-			"topic %s exists, and a restore never overwrites; use --as for a new "
-			"name, name only the other topics, or delete it. Nothing was changed",
-			t->name);
+		return backup_restore_refuse_name(r->cli, t->name);
 	if (topic)
 		t->factor = image_factor(topic);
 	if (!t->source->is_atomic)
-		add_note(r, t,
-			 STR("a transaction that committed during the backup may be partial"));
+		restore_add_note(
+			r, t, STR("a transaction that committed during the backup may be partial"));
 	if (t->factor < t->source->replication_factor)
-		add_note(r, t,
-			 arena_printf(&r->cli->mem, "the replication factor was %d",
-				      t->source->replication_factor));
+		restore_add_note(r, t,
+				 arena_printf(&r->cli->mem, "the replication factor was %d",
+					      t->source->replication_factor));
 	return CLI_OK;
 }
 
@@ -213,7 +198,8 @@ static int plan_targets(struct restore_run *r)
 			records += t->tasks[k].plan.records;
 		}
 		if (records == 0 && r->until_ms != INT64_MAX && backup_topic_bytes(t->source) > 0)
-			add_note(r, t, STR("it is empty: every record is later than --until"));
+			restore_add_note(r, t,
+					 STR("it is empty: every record is later than --until"));
 	}
 	backup_progress_end(&scan.progress);
 	codec_buf_fini(&scan.buffer);
@@ -258,10 +244,13 @@ static Weir__CreateTopic *describe_target(struct restore_run *r, struct restore_
 		set_config(r, &configs, t->source->configs[i]->name, t->source->configs[i]->value);
 	for (size_t i = 0; i < ARRAY_LEN(held_configs); i++)
 		set_config(r, &configs, held_configs[i].name, held_configs[i].value);
+	for (size_t i = 0; i < t->held.n; i++)
+		set_config(r, &configs, t->held.v[i]->name, t->held.v[i]->value);
 	if (saved_number(t->source, "min.insync.replicas") > t->factor) {
 		set_config(r, &configs, "min.insync.replicas", text_of_number(r, t->factor));
-		add_note(r, t,
-			 arena_printf(&r->cli->mem, "min.insync.replicas is now %d", t->factor));
+		restore_add_note(
+			r, t,
+			arena_printf(&r->cli->mem, "min.insync.replicas is now %d", t->factor));
 	}
 	set_config(r, &configs, RESTORE_CONFIG, mark_of(r, t, RESTORE_RUNNING));
 	weir__create_topic__init(create);
@@ -351,12 +340,13 @@ static void raise_limit(struct restore_run *r, struct restore_target *t, struct 
 			const char *name, int64_t value)
 {
 	set_config(r, list, name, text_of_number(r, value));
-	add_note(r, t,
-		 arena_printf(
-			 &r->cli->mem,
-			 "%s is raised to %lld, or restored records would be deleted; to put it "
-			 "back: weir configs set topics/%s %s=%s",
-			 name, (long long)value, t->name, name, saved_config(t->source, name)));
+	restore_add_note(
+		r, t,
+		arena_printf(
+			&r->cli->mem,
+			"%s is raised to %lld, or restored records would be deleted; to put it "
+			"back: weir configs set topics/%s %s=%s",
+			name, (long long)value, t->name, name, saved_config(t->source, name)));
 }
 
 /* Retention goes by the records' timestamps, which are as old as the backup and older. */
@@ -392,6 +382,8 @@ static struct config_list final_configs(struct restore_run *r, struct restore_ta
 	for (size_t i = 0; i < ARRAY_LEN(held_configs); i++)
 		set_config(r, &list, held_configs[i].name,
 			   backup_config_value(s->configs, s->n_configs, held_configs[i].name));
+	for (size_t i = 0; i < t->held.n; i++)
+		set_config(r, &list, t->held.v[i]->name, saved_config(s, t->held.v[i]->name));
 	for (size_t i = 0; defaults && i < s->n_inherited; i++) {
 		const Weir__Config *c = s->inherited[i];
 
@@ -435,6 +427,24 @@ static void remove_marks(struct restore_run *r)
 		fputs("note: the restore is complete; the topics keep the config " RESTORE_CONFIG
 		      ", which has no effect\n",
 		      stderr);
+}
+
+int backup_restore_topics(struct restore_run *r)
+{
+	int code;
+
+	if ((code = backup_cluster_reload(&r->cluster)) || (code = check_targets(r)) ||
+	    (code = create_topics(r)))
+		return code;
+	if (cli_switch(r->cli, "dry-run")) {
+		for (size_t i = 0; i < r->n_targets; i++)
+			(void)final_configs(r, &r->targets[i], NULL); /* for its notes */
+	} else if ((code = fill_topics(r)) || (code = open_topics(r))) {
+		fputs(UNFINISHED_NOTE, stderr);
+	} else {
+		remove_marks(r);
+	}
+	return code;
 }
 
 /* ---- the rest -------------------------------------------------------------------------------- */
@@ -483,19 +493,21 @@ static void rewind_offsets(struct restore_run *r)
 		size_t n = t->source->n_commits + t->source->n_share_starts;
 
 		if (earlier && n > n_unknown)
-			add_note(r, t,
-				 arena_printf(&r->cli->mem,
-					      "groups get their offsets of %s (generation %lld)",
-					      text_of_time(r->cli, earlier->time_ms),
-					      (long long)earlier->generation));
+			restore_add_note(
+				r, t,
+				arena_printf(&r->cli->mem,
+					     "groups get their offsets of %s (generation %lld)",
+					     text_of_time(r->cli, earlier->time_ms),
+					     (long long)earlier->generation));
 		if (n_unknown > 0)
-			add_note(r, t,
-				 arena_printf(
-					 &r->cli->mem,
-					 "%zu of %zu group offsets are set to the first record, "
-					 "because no generation before --until has them for this "
-					 "log; weir groups reset-offsets moves them",
-					 n_unknown, n));
+			restore_add_note(
+				r, t,
+				arena_printf(
+					&r->cli->mem,
+					"%zu of %zu group offsets are set to the first record, "
+					"because no generation before --until has them for this "
+					"log; weir groups reset-offsets moves them",
+					n_unknown, n));
 	}
 }
 
@@ -611,8 +623,7 @@ static int run_restore(struct restore_run *r)
 	if ((code = fill_topics(r)) ||
 	    (!cli_switch(r->cli, "no-offsets") && (code = restore_offsets(r))) ||
 	    (code = open_topics(r))) {
-		fputs("note: the topics refuse producers until the same command has finished\n",
-		      stderr);
+		fputs(UNFINISHED_NOTE, stderr);
 		return code;
 	}
 	print_targets(r, "restored");

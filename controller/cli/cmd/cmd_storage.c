@@ -7,6 +7,7 @@
 #include "controller/cli/client/dispatch.h"
 #include "controller/cli/model/broker_dirs.h"
 #include "controller/cli/commands.h"
+#include "controller/cli/model/tiered.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
 #include "controller/cli/client/silent_brokers.h"
@@ -389,6 +390,18 @@ static void print(struct usage *u)
 		tell_disks(u);
 }
 
+static void print_remote_size(struct cli *cli, const struct image *image)
+{
+	struct tiered_partitions all = tiered_list_partitions(cli, image);
+	int64_t bytes = 0;
+
+	for (int i = 0; i < all.n; i++)
+		bytes += all.v[i].log ? all.v[i].log->bytes : 0;
+	if (bytes > 0 && out_is_for_people(cli))
+		printf("not counted: %s in the object store; see weir tier status\n",
+		       text_of_bytes(cli, bytes));
+}
+
 static int cmd_storage_usage(struct cli *cli)
 {
 	struct usage u = { 0 };
@@ -402,6 +415,7 @@ static int cmd_storage_usage(struct cli *cli)
 		for (int32_t i = 0; i < v.image->n_brokers; i++)
 			ask(&u, v.image->brokers[i]);
 		print(&u);
+		print_remote_size(cli, v.image);
 		code = u.n_silent == 0          ? CLI_OK
 		       : u.n_silent < u.n_asked ? CLI_PARTLY
 						: CLI_UNREACHABLE;

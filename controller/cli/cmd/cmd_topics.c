@@ -1,6 +1,7 @@
 /* cmd_topics.c - weir topics list and describe. */
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/remote_log.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/compat/kafka_layout.h"
@@ -172,6 +173,17 @@ static void print_eligible(struct cli *cli, const struct view *v, const struct i
 		       number, text_of_ids(cli, p->elr.v, p->elr.n));
 }
 
+static void print_remote_size(const struct described *d, const struct image_topic *t)
+{
+	int64_t bytes = 0;
+
+	REMOTE_LOGS_FOR (log, d->view->image, t->id)
+		bytes += log->bytes;
+	if (bytes > 0)
+		printf("tiered: START includes %s in the object store; see weir tier status %.*s\n",
+		       text_of_bytes(d->cli, bytes), (int)t->name.n, t->name.at);
+}
+
 static void print_topic(const struct described *d, const struct image_topic *t, bool is_first)
 {
 	static const struct out_column columns[] = {
@@ -204,6 +216,7 @@ static void print_topic(const struct described *d, const struct image_topic *t, 
 	if (mirror_topic_is_read_only(t))
 		printf("read-only: %s in mirror %s\n", mirror_state_name(t->mirror->state),
 		       t->mirror->mirror.at);
+	print_remote_size(d, t);
 	out_begin(&o, d->cli, "Topic", columns, ARRAY_LEN(columns));
 	for (int32_t p = 0; p < t->n_partitions; p++) {
 		const struct image_partition *one = image_partition(t, p);
