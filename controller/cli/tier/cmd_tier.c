@@ -67,7 +67,8 @@ static void warn_of_store_problems(struct cli *cli, const struct view *v)
 	}
 	health_judge(cli, v, &health);
 	for (int i = 0; i < health.n; i++)
-		if (strcmp(health.v[i].check, "tiering") == 0 && health.v[i].grade != GRADE_OK)
+		if (strcmp(health.v[i].check, "tiered storage") == 0 &&
+		    health.v[i].grade != GRADE_OK)
 			fprintf(stderr, "warning: %s\n", text_of_user(cli, health.v[i].detail));
 }
 

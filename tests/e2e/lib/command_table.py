@@ -104,6 +104,8 @@ NO_CLUSTER = {
     # These need a cluster of `weir node init`: node_setup.py
     "node init", "node join", "node leave", "node reset", "node renew", "node client", "node agent",
     "node token create", "node token list", "node token revoke",
+    # These need a cluster with an object store: cli_tier.py
+    "tier status", "tier verify", "tier restore",
 }
 
 SOURCE = "--source-config client.properties"
