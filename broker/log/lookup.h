@@ -41,6 +41,9 @@ must_check enum err plog_locate(struct plog *, int64_t offset, int64_t bound, in
 void plog_walk_span(const struct plog *, const struct plog_read *, struct log_walk *);
 
 /* Lookups, like those of log.h. */
+/* plog_read for a job that reads the span itself: its bytes are not loaded. */
+must_check enum err plog_find_span(struct plog *, int64_t offset, int64_t bound, int64_t max_bytes,
+				   struct plog_read *);
 /* Of the first batch that reaches `offset`; its `at` is NULL.  ERR_NOT_FOUND: there is none. */
 must_check enum err plog_read_header(struct plog *, int64_t offset, struct batch *);
 /* After it has succeeded, the ages of all segments are known without a read. */

@@ -166,6 +166,30 @@ enum err plog_locate(struct plog *l, int64_t offset, int64_t bound, int64_t max_
 	return find_span(l, offset, 0, bound, max_bytes, true, out);
 }
 
+static enum err run_find_span(struct plog *l, struct log_lookup *q)
+{
+	enum err e = plog_locate(l, q->key[0], q->in.bound, q->in.max_bytes, &q->out.span);
+
+	if (l->home.is_snapshot) {
+		file_put(q->out.span.file);
+		q->out.span.file = NULL;
+	}
+	return e;
+}
+
+enum err plog_find_span(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
+			struct plog_read *out)
+{
+	struct log_lookup q = { .run = run_find_span,
+				.accept = accept_read,
+				.key = { offset },
+				.in = { .bound = bound, .max_bytes = max_bytes, .min_one = true } };
+	enum err e = plog_look_up(l, &q);
+
+	*out = e ? (struct plog_read){ 0 } : q.out.span;
+	return e;
+}
+
 /* A header of size 0 stands for none. */
 static enum err run_read_header(struct plog *l, struct log_lookup *q)
 {

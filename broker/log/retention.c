@@ -207,6 +207,20 @@ bool plog_is_older_than(const struct plog *l, int64_t below_offset, int64_t time
 	return true;
 }
 
+struct plog_segment plog_describe_segment(struct plog *l, int32_t i, int64_t now_ms)
+{
+	struct plog_segment s = { l->v[i].base, plog_segment_end(l, i), l->v[i].bytes, INT64_MAX };
+
+	if (s.bytes > 0 && is_age_known(l, i))
+		(void)newest_of(l, i, now_ms, &s.newest_ms);
+	return s;
+}
+
+int32_t plog_count_segments_below(const struct plog *l, int64_t offset)
+{
+	return offset >= l->end ? l->n : plog_segment_of(l, i64_max(offset, l->start));
+}
+
 struct plog_purge *plog_purge_begin(struct plog *l, int64_t now_ms)
 {
 	struct plog_purge *purge;

@@ -9,6 +9,12 @@
 int32_t plog_estimate_expired(struct plog *, int64_t bound, int64_t now_ms);
 /* False also if it would take a read to tell. */
 bool plog_is_older_than(const struct plog *, int64_t below_offset, int64_t timestamp_ms);
+struct plog_segment {
+	int64_t base, end, bytes;
+	int64_t newest_ms; /* from which it ages; INT64_MAX: it would take a read to tell */
+};
+struct plog_segment plog_describe_segment(struct plog *, int32_t i, int64_t now_ms);
+int32_t plog_count_segments_below(const struct plog *, int64_t offset); /* that end at or below */
 /* Closes the files of old segments that were not read lately. */
 void plog_close_unused(struct plog *);
 

@@ -11,6 +11,7 @@
 #include "broker/shard/partition_open.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/replication/succession.h"
+#include "broker/shard/tier/tier_task.h"
 #include "common/meta/demotion.h"
 
 static void adopt(struct partition *, const struct image_topic *);
@@ -191,6 +192,7 @@ static void take_conf(struct partition *p, const struct image_topic *t)
 	c = partition_log_config(p);
 	plog_set_config(p->log, &c);
 	flushing_note_config(p);
+	tier_task_refresh(p);
 }
 
 static void resolve_throttles(struct partition *p, const struct image_topic *t)

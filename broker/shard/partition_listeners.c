@@ -15,6 +15,7 @@
 #include "broker/shard/serve/txn_verify.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/tasks/move.h"
+#include "broker/shard/tier/tier_task.h"
 #include "broker/shard/trash/trash_put.h"
 
 static void end_move(struct partition *p, enum kerr e)
@@ -207,6 +208,11 @@ const struct partition_listener partition_listeners[] = {
 	  .start_saved = delete_records_check,
 	  .failed = delete_records_fail,
 	  .closed = delete_records_fail },
+	{ .became_leader = tier_task_lead,
+	  .lost_leadership = tier_task_leave,
+	  .truncated = tier_task_note_truncation,
+	  .failed = tier_task_leave,
+	  .closed = tier_task_leave },
 	{ .change_ended = resume_reads },
 	{ .lost_leadership = cold_read_interrupt,
 	  .changing = cold_read_note_changing,

@@ -26,6 +26,7 @@
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/tasks/service_check.h"
 #include "broker/shard/shard_image.h"
+#include "broker/shard/tier/tier_task.h"
 #include "common/wire/validate.h"
 
 #define INFLATED_BYTES_MAX ((size_t)256 << 20) /* one batch, decompressed for its check */
@@ -89,6 +90,7 @@ void shard_start(struct shard *s)
 	timer_after_ms(s->env, &s->lag_timer, s->broker->conf->lag_max_ms / 2 + 1);
 	contact_start_watch(s);
 	maintenance_start(s);
+	tier_tasks_start(s);
 }
 
 void shard_stop(struct shard *s)
@@ -107,6 +109,7 @@ void shard_stop(struct shard *s)
 		partition_let_go(slot->value, KERR_NOT_LEADER_OR_FOLLOWER);
 	}
 	stream_stop_shard(s);
+	tier_tasks_stop(s);
 	if (s->mirror_hooks)
 		s->mirror_hooks->stop(s->mirror_hooks);
 	if (s->share_hooks)
@@ -122,6 +125,7 @@ void shard_free(struct shard *s)
 	service_check_free(s);
 	cold_read_free(s);
 	removal_forget(s);
+	tier_tasks_free(s);
 	dir_assignments_free(s);
 	map_fini(&s->partitions);
 	map_fini(&s->follows);

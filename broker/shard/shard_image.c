@@ -19,6 +19,7 @@
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/tls/tls_overrides.h"
+#include "broker/shard/tier/tier_task.h"
 #include "common/meta/demotion.h"
 #include "common/meta/replica_dirs.h"
 #include "common/meta/topic_diff.h"
@@ -80,6 +81,7 @@ void shard_adopt_image(struct shard *s, struct image *im)
 	refresh_mirrors(s, was);
 	if (s->share_hooks)
 		s->share_hooks->image_adopted(s->share_hooks);
+	tier_tasks_note_image(s, was);
 	image_put(was);
 	if (!was)
 		remove_moved(s, evidence);

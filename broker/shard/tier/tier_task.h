@@ -21,6 +21,7 @@ void tier_tasks_stop(struct shard *);
 void tier_tasks_free(struct shard *); /* after the partitions */
 
 /* partition_listeners.c */
-void tier_task_lead(struct partition *); /* also after a change of the topic's configs */
+void tier_task_lead(struct partition *);
+void tier_task_refresh(struct partition *); /* its configs or its remote log have changed */
 void tier_task_leave(struct partition *, enum kerr);
 void tier_task_note_truncation(struct partition *, int64_t offset);
