@@ -4,6 +4,7 @@
 
 #include "broker/mirror/fetch_priv.h"
 #include "broker/mirror/manager.h"
+#include "broker/shard/partition/remote_range.h"
 #include "broker/shard/serve/append_mirrored.h"
 
 #define TRANSACTIONS_MAX 1000 /* of a partition */
@@ -96,7 +97,7 @@ static void fill_partition(struct arena *mem, const topic_row *topic, partition_
 	if (!t || !t->mirror || p->state != PARTITION_OPEN || !partition_is_leader(p))
 		return;
 	row->leader_epoch = p->replica.leader_epoch;
-	row->log_start = p->replica.log_start;
+	row->log_start = partition_get_start(p);
 	row->high_watermark = p->replica.high_watermark;
 	row->last_stable = partition_last_stable(p);
 	row->log_end = plog_end(p->log);

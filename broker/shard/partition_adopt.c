@@ -11,6 +11,7 @@
 #include "broker/shard/partition_open.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/replication/succession.h"
+#include "broker/shard/tier/local_log.h"
 #include "common/meta/demotion.h"
 
 static void adopt(struct partition *, const struct image_topic *);
@@ -88,11 +89,14 @@ void partition_resume_adoption(struct partition *p)
 }
 
 /* Every image is given to the replica, which ignores what it knows already.  Until it has carried
- * out a mirror's truncation order it has no leader; maintenance.c retries. */
+ * out a mirror's truncation order, or restarted at its remote log's end, it has no leader;
+ * maintenance.c retries. */
 static void adopt(struct partition *p, const struct image_topic *t)
 {
 	const struct image_partition *ip = image_partition(t, p->number);
 	bool has_resigned = ip->leader_epoch > 0 && ip->leader_epoch == p->reconcile.resigned_epoch;
+	bool is_elected = ip->leader == p->replica.self && !has_resigned &&
+			  (!partition_is_leader(p) || ip->leader_epoch > p->replica.leader_epoch);
 
 	atomic_fetch_add_explicit(&p->shard->broker->n_changes, 1, memory_order_relaxed);
 	dir_assignments_check(p, ip);
@@ -112,6 +116,14 @@ static void adopt(struct partition *p, const struct image_topic *t)
 		p->discarding.is_adoption_due = true;
 		return;
 	}
+	p->discarding.awaits_restart = is_elected && !local_log_continues_remote(p);
+	if (p->discarding.awaits_restart) {
+		assign_role(p, ip, -1);
+		local_log_restart(p);
+		return;
+	}
+	if (is_elected)
+		local_log_commit_uploaded(p);
 	assign_role(p, ip, has_resigned ? -1 : ip->leader);
 	copy_state_notify(p);
 	discard_second_copies(p);

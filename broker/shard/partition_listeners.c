@@ -15,6 +15,7 @@
 #include "broker/shard/serve/txn_verify.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/tasks/move.h"
+#include "broker/shard/tier/local_log.h"
 #include "broker/shard/trash/trash_put.h"
 
 static void end_move(struct partition *p, enum kerr e)
@@ -203,6 +204,7 @@ const struct partition_listener partition_listeners[] = {
 	  .stalled = append_queue_note_stall,
 	  .failed = append_queue_close,
 	  .closed = append_queue_close },
+	{ .remote_changed = local_log_follow_start },
 	{ .lost_leadership = delete_records_fail,
 	  .start_saved = delete_records_check,
 	  .failed = delete_records_fail,

@@ -18,6 +18,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/partition/listener.h"
+#include "broker/shard/tier/local_log.h"
 #include "broker/shard/tls/tls_overrides.h"
 #include "common/meta/demotion.h"
 #include "common/meta/replica_dirs.h"
@@ -77,6 +78,7 @@ void shard_adopt_image(struct shard *s, struct image *im)
 	if (was && (was->users != im->users || was->delegations != im->delegations) &&
 	    s->users_changed)
 		s->users_changed(s);
+	local_logs_note_image(s, was);
 	refresh_mirrors(s, was);
 	if (s->share_hooks)
 		s->share_hooks->image_adopted(s->share_hooks);

@@ -1,6 +1,7 @@
 #include "controller/core/ctl_cuts.h"
 
 #include "common/meta/deleted_cuts.h"
+#include "common/meta/remote_log.h"
 
 static Weir__LogCuts *copy_cuts(struct ctl_result *r, const struct log_cuts *cuts)
 {
@@ -75,6 +76,20 @@ static bool gives_up_records(const Weir__PartitionRecord *p, const struct delete
 	       (former->cuts.n > 0 || !image_ids_has(&former->complete, p->leader));
 }
 
+/* The leader restarts at the remote log's end if its own log is shorter. */
+static int64_t get_remote_end(const struct remote_log *remote)
+{
+	return remote && remote->is_open ? remote->end : 0;
+}
+
+static int32_t get_remote_epoch(const struct remote_log *remote)
+{
+	if (!remote || remote->n_segments == 0)
+		return 0;
+	return i32_min(remote_log_get_segment(remote, remote->n_segments - 1).last_epoch,
+		       INT32_MAX - 1);
+}
+
 void record_restore_cuts(struct ctl_result *r, const Weir__CreateTopic *m, struct uuid topic_id,
 			 int32_t n_partitions)
 {
@@ -94,13 +109,17 @@ void record_restore_cuts(struct ctl_result *r, const Weir__CreateTopic *m, struc
 		Weir__PartitionRecord *p = r->records[r->n_records - n_partitions + i]->partition;
 		struct log_cuts cuts = former[i] ? former[i]->cuts : (struct log_cuts){ .n = 0 };
 		int32_t used = former[i] ? i32_min(former[i]->leader_epoch, INT32_MAX - 1) : 0;
+		const struct remote_log *remote = remote_log_find(r->ctl->image, topic_id, i);
 
+		used = i32_max(used, get_remote_epoch(remote));
 		/* The replica that it is restored from may have missed the last epochs. */
 		p->leader_epoch = p->partition_epoch = i32_max(p->leader_epoch, used + 1);
 		p->has_loss_epoch = gives_up_records(p, former[i]);
 		p->loss_epoch = p->has_loss_epoch ? p->leader_epoch : 0;
 		if (m->n_restored_ends > 0)
-			log_cuts_add(&cuts, p->leader_epoch, m->restored_ends[i], r->cmd->wall_ms);
+			log_cuts_add(&cuts, p->leader_epoch,
+				     i64_max(m->restored_ends[i], get_remote_end(remote)),
+				     r->cmd->wall_ms);
 		p->cuts = cuts.n > 0 ? copy_cuts(r, &cuts) : NULL;
 	}
 }

@@ -9,6 +9,8 @@
 #include "broker/shard/partition/persist.h"
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/partition/remote_range.h"
+#include "broker/shard/tier/local_retention.h"
 #include "broker/shard/trash/trash.h"
 #include "broker/shard/trash/trash_put.h"
 #include "common/base/log.h"
@@ -116,9 +118,26 @@ static Weir__TrashReason get_trash_reason(struct discard d)
 	if (d.reason == DISCARD_TRIMMED)
 		return WEIR__TRASH_REASON__TRASH_TRIMMED;
 	if (d.reason == DISCARD_DIVERGED || d.reason == DISCARD_MISSED_TOMBSTONES ||
-	    d.reason == DISCARD_MIRROR_ORDER)
+	    d.reason == DISCARD_MIRROR_ORDER || d.reason == DISCARD_BEHIND_REMOTE)
 		return WEIR__TRASH_REASON__TRASH_TRUNCATED;
 	return WEIR__TRASH_REASON__TRASH_LEADER_LOG_START;
+}
+
+/* While a remote log is open, the log start stays at or below its end. */
+static bool is_needed_for_upload(const struct partition *p, int64_t below)
+{
+	const struct remote_log *remote = partition_get_remote(p);
+
+	return remote && below > i64_max(remote->end, plog_start(p->log));
+}
+
+/* In both tiers, once the partition starts at `offset`. */
+static int64_t count_bytes_left(const struct partition *p, int64_t offset)
+{
+	const struct remote_log *remote = partition_get_remote(p);
+
+	return (remote ? remote->bytes : 0) +
+	       plog_bytes_between(p->log, remote ? remote->end : offset, plog_end(p->log));
 }
 
 /* The records below `offset` need no entry in the trash if all are older than the result.
@@ -128,12 +147,15 @@ static Weir__TrashReason get_trash_reason(struct discard d)
 static int64_t find_routine_time(const struct partition *p, int64_t offset, struct discard d)
 {
 	const struct retention_limits *limits = &p->former_retention.limits;
-	int64_t left = plog_bytes_between(p->log, offset, plog_end(p->log)), before_ms;
+	const struct remote_log *remote = partition_get_remote(p);
+	int64_t left = count_bytes_left(p, offset), before_ms;
 
 	if (decide(p, d) != DISCARD_TO_TRASH || offset <= plog_start(p->log))
 		return ALWAYS_ROUTINE;
 	if (get_trash_reason(d) != WEIR__TRASH_REASON__TRASH_LEADER_LOG_START)
 		return NEVER_ROUTINE;
+	if (remote && offset > remote->start) /* they were uploaded */
+		return ALWAYS_ROUTINE;
 	if (topic_name_internal(p->topic) ||
 	    (limits->bytes >= 0 &&
 	     (!is_in_sync(p) || left >= limits->bytes / 100 * (100 - FOLLOWER_SLACK_PERCENT))))
@@ -177,6 +199,7 @@ static bool is_trim_wanted(const struct trim *t)
 	const struct partition *p = t->change.p;
 
 	return is_served(p) && t->offset > plog_start(p->log) &&
+	       !is_needed_for_upload(p, t->offset) &&
 	       (t->why.reason == DISCARD_LEADER_LOG_START || partition_is_leader(p));
 }
 
@@ -217,6 +240,24 @@ static void end_trim(struct log_change *c, enum err e)
 	mem_free(t);
 }
 
+/* Only the metadata raises the start of a tiered partition, and the records below it go first.
+ * Above it a follower drops what its image shows as uploaded; local_log.h retries the rest. */
+static int64_t limit_to_remote(struct partition *p, int64_t offset, struct discard *d)
+{
+	const struct remote_log *remote = partition_get_remote(p);
+
+	if (!remote) {
+		p->discarding.leader_start = 0;
+		return offset;
+	}
+	if (!partition_is_leader(p))
+		p->discarding.leader_start = offset;
+	if (plog_start(p->log) < remote->start || partition_is_leader(p))
+		return i64_min(offset, remote->start);
+	*d = (struct discard){ DISCARD_UPLOADED, EVIDENCE_COMMITTED_COPY };
+	return i64_min(offset, remote->end);
+}
+
 enum err discard_log_start(struct partition *p, int64_t offset, struct discard d)
 {
 	struct trim *t = p->discarding.queued_trim;
@@ -225,6 +266,7 @@ enum err discard_log_start(struct partition *p, int64_t offset, struct discard d
 	ASSERT(!p->discarding.is_cutting);
 	if (decide(p, d) == DISCARD_REFUSE)
 		return ERR_DENIED;
+	offset = limit_to_remote(p, offset, &d);
 	if (find_routine_time(p, offset, d) == ALWAYS_ROUTINE || trash_put_skip_trim(p))
 		return raise_start(p, offset, d);
 	if (!t || t->why.reason != d.reason) {
@@ -244,9 +286,14 @@ enum err discard_log_start(struct partition *p, int64_t offset, struct discard d
 int32_t discard_plan_expiry(struct discard_expiry *x, struct partition *p)
 {
 	struct plog_config usual = partition_log_config(p);
+	struct retention_limits local = local_retention_get_limits(p);
 	int32_t n;
 
+	x->is_tiered = partition_get_remote(p) != NULL;
+	x->bound = i64_min(x->bound, local_retention_get_bound(p));
 	x->allowed = usual;
+	x->allowed.retention_ms = local.ms;
+	x->allowed.retention_bytes = local.bytes;
 	if (x->is_continued || !discard_is_allowed(p, DISCARD_RETENTION_TIME))
 		x->allowed.retention_ms = -1;
 	if (x->is_continued || !discard_is_allowed(p, DISCARD_RETENTION_SIZE))
@@ -259,6 +306,8 @@ int32_t discard_plan_expiry(struct discard_expiry *x, struct partition *p)
 
 void discard_begin_expiry(struct discard_expiry *x, struct partition *p)
 {
+	if (x->is_tiered) /* the store has these records */
+		return;
 	x->former = p->former_retention.limits;
 	if (x->allowed.retention_ms < 0)
 		x->former.ms = -1; /* the clock may be in doubt */
@@ -289,7 +338,10 @@ void discard_end_expiry(struct discard_expiry *x, struct partition *p, enum err 
 	trash_put_end(x->trash, p);
 	x->trash = NULL;
 	trash_put_update_draft(p);
-	if (!x->is_continued)
+	/* The leader applies retention.* to a remote log (tier_task.h). */
+	if (x->is_tiered && !partition_is_leader(p))
+		former_retention_note_run(p, discard_is_allowed(p, DISCARD_RETENTION_TIME));
+	else if (!x->is_tiered && !x->is_continued)
 		former_retention_note_run(p, !e && x->bound > 0 &&
 						     x->allowed.retention_ms == current->ms &&
 						     x->allowed.retention_bytes == current->bytes);
@@ -308,6 +360,8 @@ static enum err check_cut(struct discard_cut *c)
 		return ERR_PENDING;
 	if (c->prepare)
 		c->prepare(c);
+	if (c->why.reason == DISCARD_BEHIND_LEADER && is_needed_for_upload(p, c->old_end))
+		return ERR_DENIED;
 	return decide(p, c->why) == DISCARD_REFUSE ? ERR_DENIED : ERR_OK;
 }
 
@@ -386,6 +440,7 @@ static enum err apply_cut(struct discard_cut *c, enum err e)
 {
 	struct partition *p = c->change.p;
 
+	p->discarding.leader_start = 0;
 	trash_put_end(c->trash, p);
 	truncation_end(c->truncation, p);
 	trash_put_update_draft(p);
@@ -418,5 +473,7 @@ void discard_submit_cut(struct partition *p, struct discard_cut *c)
 
 bool discard_is_allowed(const struct partition *p, enum discard_reason reason)
 {
+	if (reason == DISCARD_COMPACTED && partition_get_remote(p))
+		return false;
 	return decide(p, (struct discard){ reason, 0 }) != DISCARD_REFUSE;
 }

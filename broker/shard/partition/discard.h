@@ -75,7 +75,8 @@ must_check enum err discard_run_cut(struct discard_cut *, struct plog *);
 /* ---- the start of a log ---------------------------------------------------------------------- */
 
 /* Raises the log start: at once, or after a job has put the records into the trash.  A leader's
- * trim is given up if it loses the leadership before that.  Retention removes the segments. */
+ * trim is given up if it loses the leadership before that.  Retention removes the segments.
+ * With a remote log a leader's start rises at most to its start, and a follower's to its end. */
 must_check enum err discard_log_start(struct partition *, int64_t offset, struct discard);
 
 /* One plog_retain, within a change of the log. */
@@ -85,6 +86,7 @@ struct discard_expiry {
 
 	struct plog_config allowed; /* this and the rest are the gate's */
 	struct retention_limits former;
+	bool is_tiered;
 	struct trash_put *trash;
 };
 /* Returns how many segments may have expired; with 0 only the end must follow. */

@@ -18,6 +18,7 @@ struct partition_listener {
 	/* The records from `offset` on are gone; the replica does not know it yet. */
 	void (*truncated)(struct partition *, int64_t offset);
 	void (*range_changed)(struct partition *); /* after a truncation, or a new log start */
+	void (*remote_changed)(struct partition *); /* its remote log, in a new image */
 	void (*changing)(struct partition *);     /* its log may be lent next (log_change.h) */
 	void (*change_ended)(struct partition *); /* and is usable again */
 	void (*flushed)(struct partition *);

@@ -9,6 +9,7 @@
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/listener.h"
+#include "broker/shard/partition/remote_range.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
 #include "common/base/prefetch.h"
@@ -64,6 +65,8 @@ void partition_resolve_conf(struct partition *p, const struct image_topic *t)
 		last->topic_id = t->id;
 	}
 	p->conf = last->conf;
+	if (partition_get_remote(p)) /* a broker's default may have changed */
+		p->conf.is_compacted = false;
 }
 
 struct plog_config partition_log_config(const struct partition *p)

@@ -8,6 +8,7 @@
 #include "broker/log/holes.h"
 #include "broker/shard/balance/copy_pacing.h"
 #include "broker/shard/partition/discard.h"
+#include "broker/shard/partition/remote_range.h"
 #include "broker/shard/replication/follow.h"
 #include "broker/shard/partition/partition_write.h"
 #include "broker/shard/replication/reconcile.h"
@@ -338,7 +339,7 @@ enum follow_verdict follow_fit_range(struct partition *p, int64_t leader_start, 
 	if (leader_start <= end)
 		return FOLLOW_GO_ON;
 	/* A new replica of a partition whose oldest records are deleted always begins so. */
-	log_warn_if(end > 0, "follow",
+	log_warn_if(end > 0 && !partition_get_remote(p), "follow",
 		    "the replica is behind the leader's log start: its log restarts at that offset",
 		    F_Z("partition", p->dir_name), F_I64("log_end", end),
 		    F_I64("leader_start", leader_start));

@@ -25,6 +25,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/persist.h"
+#include "broker/shard/partition/remote_range.h"
 #include "broker/shard/serve/read.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/space.h"
@@ -159,7 +160,7 @@ static void append_one(struct append_call *c, struct append_op *op)
 	counts_add(&s->counts, p->counts, COUNT_ASKED_IN, 1);
 	op->append_time_ms =
 		p->conf.timestamp_type == TOPIC_LOG_APPEND_TIME ? r.batch.max_timestamp_ms : -1;
-	op->log_start = p->replica.log_start;
+	op->log_start = partition_get_start(p);
 	park_or_finish(c, op, p, order.end);
 }
 

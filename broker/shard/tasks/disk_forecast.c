@@ -10,6 +10,7 @@
 #include "broker/shard/tasks/pass.h"
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/tier/local_retention.h"
 
 #define LOOK_MS 5000
 #define LOOK_MS_EACH 3 /* partition, if that is longer: the share of a core stays the same */
@@ -160,9 +161,9 @@ static bool is_in_sync(const struct partition *p)
 
 static int64_t kept_ms(const struct partition *p)
 {
-	const struct topic_conf *c = &p->conf;
+	int64_t ms = local_retention_forecast_limits(p).ms;
 
-	return c->is_deleted && c->retention_ms >= 0 ? c->retention_ms : LOG_GROWTH_EVER;
+	return ms >= 0 ? ms : LOG_GROWTH_EVER;
 }
 
 /* Retention takes whole segments: the last one must be full, or old, before it can go. */
@@ -179,10 +180,10 @@ static int64_t written_for_ms(const struct partition *p)
 static int64_t most_bytes(struct partition *p)
 {
 	const struct topic_conf *c = &p->conf;
-	int64_t clean;
+	int64_t limit = local_retention_forecast_limits(p).bytes, clean;
 
-	if (c->is_deleted && c->retention_bytes >= 0)
-		return c->retention_bytes + c->segment_bytes;
+	if (limit >= 0)
+		return limit + c->segment_bytes;
 	if (!c->is_compacted || p->compacted_to <= plog_start(p->log) ||
 	    c->min_cleanable_dirty_ratio >= 1)
 		return LOG_GROWTH_EVER;
@@ -191,10 +192,9 @@ static int64_t most_bytes(struct partition *p)
 }
 
 /* Of a segment whose age cannot be told now the worst is assumed. */
-static int64_t goes_in_ms(struct partition *p, int32_t segment, int64_t *bytes, int64_t *age_ms)
+static int64_t goes_in_ms(struct partition *p, int32_t segment, int64_t ms, int64_t *bytes,
+			  int64_t *age_ms)
 {
-	int64_t ms = kept_ms(p);
-
 	*age_ms = 0;
 	if (plog_segment_age(p->log, segment, env_wall_ms(p->shard->env), bytes, age_ms))
 		*age_ms = 0;
@@ -206,7 +206,7 @@ static int64_t goes_in_ms(struct partition *p, int32_t segment, int64_t *bytes, 
 static void look_at(struct partition *p, void *disk_forecast)
 {
 	struct disk_forecast *o = disk_forecast;
-	int64_t now_ms = env_mono_ms(p->shard->env), bytes, age_ms;
+	int64_t now_ms = env_mono_ms(p->shard->env), retention_ms, bytes, age_ms;
 	struct log_growth f = { 0 };
 
 	if (p->state != PARTITION_OPEN)
@@ -218,11 +218,12 @@ static void look_at(struct partition *p, void *disk_forecast)
 	else
 		growth_skip(&p->growth, plog_written(p->log), now_ms);
 	o->bytes[p->dir] += plog_bytes(p->log);
-	if (kept_ms(p) == LOG_GROWTH_EVER || plog_load_times(p->log) != ERR_OK)
-		log_growth_keep(&f, plog_bytes(p->log), kept_ms(p));
+	retention_ms = kept_ms(p);
+	if (retention_ms == LOG_GROWTH_EVER || plog_load_times(p->log) != ERR_OK)
+		log_growth_keep(&f, plog_bytes(p->log), retention_ms);
 	else
 		for (int32_t i = 0; i < plog_segments(p->log); i++) {
-			int64_t ms = goes_in_ms(p, i, &bytes, &age_ms);
+			int64_t ms = goes_in_ms(p, i, retention_ms, &bytes, &age_ms);
 
 			log_growth_keep(&f, bytes, ms);
 		}
@@ -236,16 +237,15 @@ static void look_at(struct partition *p, void *disk_forecast)
 /* The last segment goes, too, once nothing is written to it any more, or all of it is too old. */
 void disk_forecast_of(struct partition *p, int64_t older_than_ms, struct disk_forecast_log *out)
 {
-	int64_t excess = p->conf.is_deleted && p->conf.retention_bytes >= 0
-				 ? plog_bytes(p->log) - p->conf.retention_bytes
-				 : 0;
+	int64_t limit = local_retention_forecast_limits(p).bytes, retention_ms = kept_ms(p);
+	int64_t excess = limit >= 0 ? plog_bytes(p->log) - limit : 0;
 	int32_t n = plog_segments(p->log);
 
 	*out = (struct disk_forecast_log){ .bytes = plog_bytes(p->log),
 					   .hourly_bytes = p->growth.hourly_bytes,
 					   .next_ms = -1 };
 	for (int32_t i = 0; i < n; i++) {
-		int64_t bytes, age_ms, ms = goes_in_ms(p, i, &bytes, &age_ms);
+		int64_t bytes, age_ms, ms = goes_in_ms(p, i, retention_ms, &bytes, &age_ms);
 
 		if (excess >= bytes && i < n - 1)
 			ms = 0;

@@ -16,6 +16,7 @@
 #include "broker/shard/tasks/service_check.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/tasks/file_checks.h"
+#include "broker/shard/tier/local_log.h"
 #include "common/base/log.h"
 
 #define CARE_MS 1000
@@ -76,8 +77,10 @@ static void care(struct partition *p, void *arg)
 	(void)arg;
 	if (p->is_swapping)
 		return;
-	if (p->state == PARTITION_OPEN && copy_state_has_order(p) && !p->discarding.is_cutting)
+	if (p->state == PARTITION_OPEN &&
+	    (copy_state_has_order(p) || p->discarding.awaits_restart) && !p->discarding.is_cutting)
 		partition_assign(p->shard, image_topic_by_id(s->image, p->topic_id), p->number);
+	local_log_follow_start(p);
 	if (p->state != PARTITION_OPEN)
 		return;
 	if (s->care_forgets && discard_is_allowed(p, DISCARD_EXPIRED))

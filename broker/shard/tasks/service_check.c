@@ -90,6 +90,8 @@ static const char *explain_unserved(const struct partition *p)
 			       : NULL;
 	if (copy_state_has_order(p))
 		return "its mirror must truncate it first, which needs disk space for the trash";
+	if (p->discarding.awaits_restart)
+		return "its log must first restart at the end of the remote log";
 	return p->discarding.is_adoption_due ? "a truncation of its log has not finished"
 					     : "it has resigned, and no other leader was elected";
 }

@@ -1,0 +1,85 @@
+/* local_retention.c - see local_retention.h. */
+#include "broker/shard/tier/local_retention.h"
+
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/remote_range.h"
+#include "broker/shard/tier/store_monitor.h"
+
+#define STALLED_UPLOAD_MS 10000
+
+static const struct retention_limits no_limits = { -1, -1 };
+
+static int64_t resolve_limit(int64_t local, int64_t total)
+{
+	if (local < 0)
+		return total;
+	return total < 0 ? local : i64_min(local, total);
+}
+
+static struct retention_limits resolve_limits(const struct partition *p)
+{
+	const struct retention_limits *total = &p->former_retention.current;
+
+	return (struct retention_limits){ resolve_limit(p->conf.local_retention_ms, total->ms),
+					  resolve_limit(p->conf.local_retention_bytes,
+							total->bytes) };
+}
+
+/* A broker with the wrong store could not read the records back. */
+static bool may_rely_on_store(const struct partition *p, const struct remote_log *remote)
+{
+	const struct broker *b = p->shard->broker;
+
+	return p->conf.remote_storage && !p->conf.remote_copy_disabled && b->object_store &&
+	       store_monitor_get_id(b) == remote->store_id;
+}
+
+/* Its image may be late, and the remote log open already.  Until it knows, it deletes only what its
+ * leader has deleted. */
+static bool is_follower_before_open(const struct partition *p)
+{
+	return p->conf.remote_storage && p->shard->broker->object_store && !partition_is_leader(p);
+}
+
+struct retention_limits local_retention_get_limits(const struct partition *p)
+{
+	const struct remote_log *remote = partition_get_remote(p);
+
+	if (!remote)
+		return is_follower_before_open(p) ? no_limits : p->former_retention.current;
+	/* Trimmed records may never have been uploaded: they go first, through the trash. */
+	if (plog_start(p->log) < remote->start || !may_rely_on_store(p, remote))
+		return no_limits;
+	return resolve_limits(p);
+}
+
+int64_t local_retention_get_bound(const struct partition *p)
+{
+	const struct remote_log *remote = partition_get_remote(p);
+	int64_t committed = p->replica.high_watermark;
+
+	if (!remote)
+		return committed;
+	if (p->is_read_only) /* a mirror compares the last batch with its source's */
+		committed--;
+	return i64_max(p->replica.log_start, i64_min(committed, remote->end));
+}
+
+/* Judged by the metadata, because followers do not see the leader's errors. */
+static bool is_upload_stalled(const struct partition *p, const struct remote_log *remote)
+{
+	return remote->upload_id != 0 &&
+	       env_wall_ms(p->shard->env) - remote->uploaded_ms > STALLED_UPLOAD_MS &&
+	       plog_bytes_between(p->log, remote->end, plog_end(p->log)) / 2 >
+		       p->conf.segment_bytes;
+}
+
+struct retention_limits local_retention_forecast_limits(const struct partition *p)
+{
+	const struct remote_log *remote = partition_get_remote(p);
+
+	return remote && may_rely_on_store(p, remote) && !is_upload_stalled(p, remote)
+		       ? resolve_limits(p)
+		       : p->former_retention.current;
+}
