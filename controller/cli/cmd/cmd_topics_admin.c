@@ -9,6 +9,7 @@
 #include "controller/cli/model/topic_users.h"
 #include "controller/cli/model/trash/trash.h"
 #include "controller/cli/client/view.h"
+#include "controller/cli/model/trash/trash_remote.h"
 
 #include <stdio.h>
 
@@ -173,6 +174,8 @@ static int confirm_all(struct cli *cli)
 		return CLI_OK;
 	if (!cli_switch(cli, "if-exists")) {
 		code = view_load_topics(cli, &v);
+		for (int i = 0; !code && i < cli->n_args; i++)
+			trash_remote_warn_of_deletion(cli, v.image, cli->args[i]);
 		view_fini(&v);
 		if (code)
 			return code;
@@ -209,6 +212,7 @@ static int tell_delete(struct cli *cli)
 		r->partitions = t ? t->n_partitions : 0;
 		r->replication_factor = t ? image_factor(t) : 0;
 		results.topics[results.n_topics++] = r;
+		trash_remote_warn_of_deletion(cli, v.image, cli->args[i]);
 	}
 	topic_users_load(cli, &v, &users);
 	response.body_case = WEIR__RESPONSE__BODY_TOPICS;

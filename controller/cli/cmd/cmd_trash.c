@@ -6,6 +6,7 @@
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/trash/trash.h"
+#include "controller/cli/model/trash/trash_remote.h"
 
 static bool is_topic_back(const struct view *v, const struct trash_item *item)
 {
@@ -42,12 +43,14 @@ static void add_size_cells(struct out *o, const struct view *v, const struct tra
 	for (int32_t i = 0; i < item->n_copies; i++) {
 		int32_t p = item->copies[i].entry->partition;
 		struct trash_partition_plan plan;
+		struct trash_range range;
 
 		bytes += item->copies[i].entry->bytes;
 		if (i > 0 && item->copies[i - 1].entry->partition == p)
 			continue;
 		plan = trash_plan_partition(&o->cli->mem, item, p, v->image);
-		records += plan.n_holders > 0 ? plan.holders[0].end - plan.holders[0].start : 0;
+		range = trash_plan_get_range(&plan, trash_remote_find(v->image, item, p));
+		records += range.end - range.start;
 		partitions++;
 	}
 	out_i64(o, partitions);
@@ -119,7 +122,7 @@ static bool looks_like_id(const char *text)
 }
 
 /* Keeps the items that the argument names. */
-static int select_items(struct cli *cli, struct trash_list *list)
+static int select_items(struct cli *cli, struct trash_list *list, bool may_be_empty)
 {
 	const char *name = cli->args[0];
 	int32_t n = 0;
@@ -130,7 +133,7 @@ static int select_items(struct cli *cli, struct trash_list *list)
 		    strcmp(list->all[i].newest->topic, name) == 0)
 			list->items[n++] = list->all[i];
 	list->n_items = n;
-	if (n > 0)
+	if (n > 0 || may_be_empty)
 		return CLI_OK;
 	return cli_fail(cli, CLI_MISSING, "%s is not in the trash%s; see: weir trash list", name,
 			list->n_silent + list->n_too_old > 0 ? " of the brokers that responded"
@@ -177,21 +180,66 @@ static void report_remnants(struct cli *cli, const struct view *v, const struct 
 		trash_report_remnants(cli, v, item->newest->topic, item->topic_id, item->kind, -1);
 }
 
+struct remote_topic {
+	const char *name;
+	struct uuid id;
+};
+
+static bool is_named(const struct cli *cli, const struct view *v, const struct trash_list *list,
+		     struct remote_topic t)
+{
+	if (cli->n_args == 0 || strcmp(cli->args[0], t.name) == 0)
+		return true;
+	for (const struct trash_item *i = list->all; i < list->all + list->n_all; i++)
+		if (strcmp(i->id, cli->args[0]) == 0 && uuid_eq(i->topic_id, t.id))
+			return i->kind ==
+			       (is_topic_back(v, i) ? TRASH_KIND_START : TRASH_KIND_TOPIC);
+	return false;
+}
+
+/* The topics to purge in the object store.  Records that were trimmed only there have no item. */
+static int32_t select_remote_topics(struct cli *cli, const struct view *v,
+				    const struct trash_list *list, struct remote_topic **out)
+{
+	int32_t n_rows = meta_rows_n(v->image->remote_logs), n = 0;
+
+	*out = arena_must(&cli->mem, sizeof(**out) * ((size_t)n_rows + 1));
+	for (int32_t i = 0; i < n_rows; i++) {
+		const struct remote_log *r = meta_rows_at(v->image->remote_logs, i);
+		const struct image_topic *t = image_topic_by_id(v->image, r->topic_id);
+
+		if ((t && r->n_garbage == 0) || (n > 0 && uuid_eq((*out)[n - 1].id, r->topic_id)))
+			continue;
+		(*out)[n] = (struct remote_topic){ cli_z(cli, t ? t->name : r->deleted_name),
+						   r->topic_id };
+		n += is_named(cli, v, list, (*out)[n]);
+	}
+	return n;
+}
+
 static int purge_items(struct cli *cli, const struct view *v, struct trash_list *list)
 {
-	int code = cli->n_args > 0 ? select_items(cli, list) : CLI_OK;
+	struct remote_topic *remote;
+	int32_t n_remote = select_remote_topics(cli, v, list, &remote);
+	int code = cli->n_args > 0 ? select_items(cli, list, n_remote > 0) : CLI_OK;
 
 	if (cli->n_args == 0 && cli->unseen & VISIBILITY_TRASH)
 		return cli_fail(cli, CLI_DENIED,
 				"the trash has topics that you are not authorized to describe: "
 				"name a topic instead of --all");
-	if (!code && list->n_items > 0 && !cli_switch(cli, "dry-run")) {
+	for (int32_t i = 0; i < n_remote; i++)
+		fprintf(stderr,
+			"note: this includes the deleted records of %s in the object store\n",
+			remote[i].name);
+	if (!code && list->n_items + n_remote > 0 && !cli_switch(cli, "dry-run")) {
 		code = confirm(cli, "purge the trash of", cli->n_args > 0 ? cli->args[0] : "all",
 			       NULL);
 		for (int32_t i = 0; !code && i < list->n_items; i++)
 			code = trash_purge_item(cli, v, &list->items[i], -1);
 		for (int32_t i = 0; !code && i < list->n_items; i++)
 			report_remnants(cli, v, &list->items[i]);
+		for (int32_t i = 0; !code && i < n_remote; i++)
+			code = trash_remote_purge(cli, v->image, remote[i].name, remote[i].id, -1);
 	}
 	return code ? code : list_items(cli, v, list);
 }
@@ -228,8 +276,12 @@ static int restore_named(struct cli *cli, const struct view *v, const struct tra
 
 static int restore_only_item(struct cli *cli, const struct view *v, struct trash_list *list)
 {
-	int code = select_items(cli, list);
+	const struct image_topic *t = image_topic_named(v->image, str_of(cli->args[0]));
+	int code = select_items(cli, list, false);
 
+	if (code && t && remote_log_find_next(v->image, t->id, 0))
+		fprintf(stderr, "note: for records that were trimmed in the object store see weir "
+				"tier restore --trimmed\n");
 	if (!code && list->n_items > 1)
 		return cli_fail(
 			cli, CLI_USAGE,
@@ -249,7 +301,7 @@ static int cmd_trash_restore(struct cli *cli)
 static int undelete_last(struct cli *cli, const struct view *v, struct trash_list *list)
 {
 	const struct trash_item *last = NULL;
-	int code = select_items(cli, list), n = 0;
+	int code = select_items(cli, list, false), n = 0;
 
 	for (const struct trash_item *item = list->items; item < list->items + list->n_items;
 	     item++)

@@ -4,6 +4,7 @@
  * is counted first: it is what the confirmation is about. */
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/remote_log.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/commands.h"
@@ -241,6 +242,13 @@ static int print_cuts(struct cli *cli, const struct trim *t, const struct cut *c
 	return failed == 0 ? CLI_OK : failed < n ? CLI_PARTLY : CLI_FAILED;
 }
 
+static const char *describe_undo(const struct view *v, const struct trim *t)
+{
+	return remote_log_find_next(v->image, t->topic->id, 0)
+		       ? "for the trash's time, weir tier restore --trimmed with weir trash restore"
+		       : "while they are in the trash, weir trash restore";
+}
+
 static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 {
 	struct cut *cuts = arena_must(&cli->mem, (size_t)t->topic->n_partitions * sizeof(*cuts));
@@ -260,9 +268,7 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 	if (cli_switch(cli, "dry-run"))
 		return print_cuts(cli, t, cuts, n, "would be deleted");
 	if ((code = confirm(cli, "delete records of", cli->args[0],
-			    cli_switch(cli, "purge")
-				    ? NULL
-				    : "while they are in the trash, weir trash restore")))
+			    cli_switch(cli, "purge") ? NULL : describe_undo(v, t))))
 		return code;
 	apply_cuts(cli, t, cuts, n);
 	code = print_cuts(cli, t, cuts, n, "deleted");

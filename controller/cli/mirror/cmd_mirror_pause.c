@@ -205,11 +205,32 @@ static int check_unchanged(const struct mirror_state *m, const Weir__AlterMirror
 	return code;
 }
 
+static int check_remote_logs(const struct mirror_state *m, const Weir__AlterMirrorTopics *orders)
+{
+	int code = CLI_OK;
+
+	for (size_t i = 0; i < orders->n_topics; i++) {
+		const Weir__MirrorTopicOrder *order = orders->topics[i];
+		const struct image_topic *t = image_topic_named(m->view.image, str_of(order->name));
+
+		for (size_t k = 0; !code && k < order->n_partitions; k++) {
+			const Weir__MirrorPartitionOrder *p = order->partitions[k];
+
+			if (p->has_truncate_offset)
+				code = trash_promise_check_remote(m->cli, m->view.image, t,
+								  p->partition, p->truncate_offset);
+		}
+	}
+	return code;
+}
+
 static int send_repairs(const struct mirror_state *m, Weir__AlterMirrorTopics *orders)
 {
 	int code;
 
 	fflush(stdout);
+	if ((code = check_remote_logs(m, orders)))
+		return code;
 	if (orders->n_topics == 0 || cli_switch(m->cli, "dry-run"))
 		return CLI_OK;
 	if ((code = confirm(m->cli, "resume the stopped partitions of mirror", m->name, NULL)) ||

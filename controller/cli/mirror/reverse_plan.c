@@ -223,6 +223,17 @@ static const char *compare_topics(struct reverse_plan *plan, struct compared_sid
 	return NULL;
 }
 
+static int check_remote_logs(const struct reverse_plan *plan)
+{
+	int code = CLI_OK;
+
+	for (const struct reversed_topic *t = plan->topics; t < plan->topics + plan->n_topics; t++)
+		for (int32_t p = 0; !code && t->partitions && p < t->there->n_partitions; p++)
+			code = trash_promise_check_remote(plan->cli, plan->there->view.image,
+							  t->there, p, t->partitions[p].common_end);
+	return code;
+}
+
 /* A source that has just come back may still be electing its leaders. */
 int reverse_plan_compare_logs(struct reverse_plan *plan)
 {
@@ -234,9 +245,10 @@ int reverse_plan_compare_logs(struct reverse_plan *plan)
 		int code;
 
 		if ((code = open_side(plan, &here, plan->here)) ||
-		    (code = open_side(plan, &there, plan->there)) ||
-		    !(silent = compare_topics(plan, &here, &there)))
+		    (code = open_side(plan, &there, plan->there)))
 			return code;
+		if (!(silent = compare_topics(plan, &here, &there)))
+			return check_remote_logs(plan);
 		if (cli_now_ms() >= deadline_ms)
 			return cli_fail(plan->cli, CLI_UNREACHABLE,
 					"compare the logs of %s: one of its two leaders does not "

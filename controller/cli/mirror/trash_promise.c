@@ -1,6 +1,7 @@
 #include "controller/cli/mirror/trash_promise.h"
 
 #include "common/base/text.h"
+#include "common/meta/remote_log.h"
 #include "controller/cli/client/cluster.h"
 
 #include <inttypes.h>
@@ -106,4 +107,27 @@ void trash_promise_warn(const struct trash_promise *p, const char *cluster_name)
 			"warning: the trash of %s keeps the truncated records for only %" PRId64
 			" ms: see " RETENTION " and the delete delay\n",
 			cluster_name, p->keep_ms);
+}
+
+int trash_promise_check_remote(struct cli *cli, const struct image *image,
+			       const struct image_topic *t, int32_t partition, int64_t offset)
+{
+	const struct remote_log *remote = remote_log_find(image, t->id, partition);
+	struct str loss;
+
+	if (!remote || remote->n_segments == 0 || offset >= remote->end)
+		return CLI_OK;
+	loss = arena_printf(&cli->mem,
+			    "%s-%d: the truncation removes offsets %" PRId64 " to %" PRId64
+			    " from the object store, and the trash keeps only those that a broker "
+			    "still has on its disk",
+			    cli_z(cli, t->name), partition, i64_max(offset, remote->start),
+			    remote->end - 1);
+	if (!cli_switch(cli, "accept-loss") && !cli_switch(cli, "dry-run"))
+		return cli_fail(
+			cli, CLI_UNSAFE,
+			"%s. Save them with weir backup if you need them, then add --accept-loss",
+			loss.at);
+	fprintf(stderr, "warning: %s\n", loss.at);
+	return CLI_OK;
 }

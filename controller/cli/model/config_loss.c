@@ -2,6 +2,7 @@
 #include "controller/cli/model/config_loss.h"
 
 #include "common/base/text.h"
+#include "common/meta/remote_log.h"
 #include "controller/cli/client/dispatch.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
@@ -20,11 +21,13 @@ struct affected {
 	struct str topic;
 	int32_t number, leader;
 	int64_t retention_ms, retention_bytes; /* the new limit; -1: no stricter than before */
-	bool starts_compacting;
-	int64_t offset[MARKS], size; /* UNKNOWN until the leader responds */
+	bool starts_compacting, stops_tiering;
+	const struct remote_log *remote; /* NULL: it has no records */
+	int64_t offset[MARKS], size;     /* UNKNOWN until the leader responds */
 };
 struct survey {
 	struct cli *cli;
+	const struct image *image;
 	struct affected *v; /* by topic and number */
 	int32_t n;
 };
@@ -33,14 +36,15 @@ struct survey {
 
 static bool can_delete(const Weir__AlterConfigsResource *change)
 {
-	static const char *const keys[] = { "retention.ms", "retention.bytes", "cleanup.policy" };
+	static const char *const keys[] = { "retention.ms", "retention.bytes", "cleanup.policy",
+					    "remote.storage.enable" };
 
 	for (size_t i = 0; i < change->n_configs; i++)
 		for (size_t k = 0; k < ARRAY_LEN(keys); k++) {
 			const struct conf_row *row = topic_conf_row(str_of(keys[k]));
 
-			if (strcmp(change->configs[i]->name,
-				   change->type == RESOURCE_TOPIC ? row->name : row->alias) == 0)
+			if (str_eq(str_of(change->configs[i]->name),
+				   str_of(change->type == RESOURCE_TOPIC ? row->name : row->alias)))
 				return change->type == RESOURCE_TOPIC ||
 				       change->type == RESOURCE_BROKER;
 		}
@@ -132,6 +136,8 @@ static int64_t stricter_limit(bool applied, int64_t before, bool applies, int64_
 static void add_if_affected(struct survey *s, const struct image_topic *t, int32_t number,
 			    const struct topic_conf *before, const struct topic_conf *after)
 {
+	const struct remote_log *remote = remote_log_find(s->image, t->id, number);
+	bool has_remote = remote && remote->n_segments > 0;
 	struct affected a = {
 		.topic = t->name,
 		.number = number,
@@ -140,12 +146,15 @@ static void add_if_affected(struct survey *s, const struct image_topic *t, int32
 					       after->is_deleted, after->retention_ms),
 		.retention_bytes = stricter_limit(before->is_deleted, before->retention_bytes,
 						  after->is_deleted, after->retention_bytes),
-		.starts_compacting = after->is_compacted && !before->is_compacted,
+		.starts_compacting = after->is_compacted && !before->is_compacted &&
+				     !(has_remote && after->remote_storage),
+		.stops_tiering = has_remote && before->remote_storage && !after->remote_storage,
+		.remote = has_remote ? remote : NULL,
 		.offset = { UNKNOWN, UNKNOWN, UNKNOWN },
 		.size = UNKNOWN,
 	};
 
-	if (a.retention_ms >= 0 || a.retention_bytes >= 0 || a.starts_compacting)
+	if (a.retention_ms >= 0 || a.retention_bytes >= 0 || a.starts_compacting || a.stops_tiering)
 		s->v[s->n++] = a;
 }
 
@@ -212,6 +221,20 @@ static void load_offsets(struct survey *s, enum mark mark)
 			s->v[i].offset[mark] = dispatch_get_offset(&tasks.v[i]);
 }
 
+/* Of both tiers.  Local records that are uploaded already count once. */
+static int64_t estimate_size(const struct affected *a, int64_t local_bytes)
+{
+	const struct remote_log *r = a->remote;
+	double tail;
+
+	if (!r)
+		return local_bytes;
+	tail = (double)(i64_max(a->offset[MARK_END], r->end) - r->end) * (double)r->bytes /
+	       (double)(r->end - r->start);
+	return i64_max(local_bytes,
+		       r->bytes + (tail < (double)local_bytes ? (int64_t)tail : local_bytes));
+}
+
 static void take_sizes(struct survey *s, int32_t broker,
 		       const struct describe_log_dirs_response_topic *t)
 {
@@ -219,7 +242,7 @@ static void take_sizes(struct survey *s, int32_t broker,
 		struct affected *a = find_led(s, t->name, t->partitions[i].partition_index, broker);
 
 		if (a && !t->partitions[i].is_future_key)
-			a->size = t->partitions[i].partition_size;
+			a->size = estimate_size(a, t->partitions[i].partition_size);
 	}
 }
 
@@ -255,6 +278,8 @@ static const char *describe_limits(struct cli *cli, const struct affected *a)
 	if (a->starts_compacting)
 		text_printf(&t, "%scompaction keeps only the last record of each key",
 			    t.n ? ", " : "");
+	if (a->stops_tiering)
+		text_printf(&t, "%sthe records in the object store are given up", t.n ? ", " : "");
 	return cli_z(cli, (struct str){ t.at, t.n });
 }
 
@@ -267,6 +292,8 @@ static void add_partition(struct topic_loss *to, const struct affected *a)
 		to->n_unchecked++;
 		return;
 	}
+	if (a->stops_tiering && kept >= 0)
+		kept = i64_max(kept, a->remote->end);
 	if ((all = a->offset[MARK_END] - start) <= 0)
 		return;
 	to->of_records += all;
@@ -287,7 +314,7 @@ static void add_partition(struct topic_loss *to, const struct affected *a)
 void config_loss_find(struct cli *cli, struct view *v, const Weir__AlterConfigsResource *change,
 		      struct config_loss *loss)
 {
-	struct survey s = { .cli = cli };
+	struct survey s = { .cli = cli, .image = v->image };
 
 	*loss = (struct config_loss){ .is_relevant = can_delete(change) };
 	loss->is_partial = loss->is_relevant && change->type == RESOURCE_BROKER &&

@@ -1,4 +1,4 @@
-/* config_loss.h - the records that a change of retention or cleanup.policy would delete.
+/* config_loss.h - the records that a change of retention, compaction or tiering would delete.
  *
  * Leaders are asked with ListOffsets and DescribeLogDirs.  The figures are of one replica, and are
  * upper estimates: retention deletes whole segments only.  Bytes are in proportion to offsets. */

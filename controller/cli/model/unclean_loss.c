@@ -4,6 +4,7 @@
  * Records that only a dead replica holds cannot be counted, except from a local cluster's files. */
 #include "controller/cli/model/unclean_loss.h"
 #include "common/base/text.h"
+#include "common/meta/remote_log.h"
 #include "common/meta/replica_dirs.h"
 #include "controller/cli/client/dispatch.h"
 #include "controller/cli/local/local.h"
@@ -85,6 +86,16 @@ static void add_missing_candidates(struct cli *cli, const struct view *v, struct
 	}
 }
 
+/* A leader that is behind the remote log continues at its end. */
+static void add_remote_log(const struct remote_log *remote, struct candidates *all)
+{
+	if (!remote || !remote->is_open)
+		return;
+	all->best_end = i64_max(all->best_end, remote->end);
+	for (int32_t i = 0; i < all->n; i++)
+		all->v[i].end = i64_max(all->v[i].end, remote->end);
+}
+
 static void ask_candidates(struct cli *cli, const struct view *v, const struct image_topic *t,
 			   int32_t partition, const char *name, struct candidates *out)
 {
@@ -118,6 +129,7 @@ static void ask_candidates(struct cli *cli, const struct view *v, const struct i
 	}
 	if (out->n == 0)
 		add_missing_candidates(cli, v, t->name, partition, out);
+	add_remote_log(remote_log_find(v->image, t->id, partition), out);
 }
 
 static void time_cell(struct out *o, int64_t ms)

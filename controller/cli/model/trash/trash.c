@@ -10,6 +10,7 @@
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/client/connection_pool.h"
 #include "controller/cli/client/silent_brokers.h"
+#include "controller/cli/model/trash/trash_remote.h"
 
 #define ASK_MS 15000
 #define CHANGE_MS 3600000     /* staging reads the records, and may copy them */
@@ -98,8 +99,9 @@ int trash_collect(struct cli *cli, const struct view *v, const char *topic, stru
 		out->n_silent += error && error != KERR_INVALID_REQUEST;
 		n += error ? 0 : lists[i]->n_entries;
 	}
+	n += (size_t)meta_rows_n(im->remote_logs);
 	copies = arena_must(&cli->mem, sizeof(*copies) * (n + 1));
-	n = 0;
+	n = trash_remote_list(cli, im, topic, copies);
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		for (size_t k = 0; lists[i] && k < lists[i]->n_entries; k++)
 			copies[n++] =
@@ -259,6 +261,8 @@ static int purge_topic(struct cli *cli, const struct view *v, const char *name, 
 			code = trash_purge_item(cli, v, &list.items[i], partition);
 	if (!code)
 		trash_report_remnants(cli, v, name, id, kind, partition);
+	if (!code)
+		code = trash_remote_purge(cli, v->image, name, id, partition);
 	if (!code && list.n_silent > 0)
 		return cli_fail(cli, CLI_PARTLY,
 				"%s is not purged on every broker; when all brokers respond again: "

@@ -6,7 +6,9 @@
 
 #include "common/base/crc32c.h"
 #include "common/meta/deleted_cuts.h"
+#include "common/meta/remote_log.h"
 
+#define FALLBACK_REPLICAS 3
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
 
 struct copies {
@@ -304,6 +306,33 @@ static void limit_replicas(struct trash_partition_plan *plan, int32_t factor)
 		image_ids_drop(ids, plan->holders[--plan->n_holders].broker);
 }
 
+/* For a partition of which only the remote log is left. */
+static void choose_replicas(struct image_ids *ids, const struct image *im, int32_t partition)
+{
+	for (int32_t i = 0; i < im->n_brokers && ids->n < FALLBACK_REPLICAS; i++) {
+		int32_t broker = im->brokers[(partition % im->n_brokers + i) % im->n_brokers]->id;
+
+		if (image_broker_active(im, broker))
+			add_replica(ids, im, broker);
+	}
+}
+
+struct trash_range trash_plan_get_range(const struct trash_partition_plan *plan,
+					const struct remote_log *remote)
+{
+	struct trash_range range = { 0, 0 };
+
+	if (plan->n_holders > 0)
+		range = (struct trash_range){ plan->holders[0].start, plan->holders[0].end };
+	if (!remote)
+		return range;
+	range.start = remote->n_segments > 0 ? remote->start : i64_max(range.start, remote->start);
+	/* A log that differs from the remote one restarts at its end. */
+	if (plan->n_holders == 0 || i64_min(range.end, plan->holders[0].cut) < remote->end)
+		range.end = remote->end;
+	return range;
+}
+
 struct trash_partition_plan trash_plan_partition(struct arena *mem, const struct trash_item *item,
 						 int32_t partition, const struct image *im)
 {
@@ -327,7 +356,9 @@ struct trash_partition_plan trash_plan_partition(struct arena *mem, const struct
 	for (int32_t i = 0; plan.n_holders == 0 && i < plan.replicas.n; i++)
 		if (image_broker_active(im, plan.replicas.v[i]))
 			return plan;
-	if (plan.n_holders == 0)
+	if (plan.n_holders == 0 && !image_broker(im, item->copies[0].broker))
+		choose_replicas(&plan.replicas, im, partition);
+	else if (plan.n_holders == 0)
 		add_replica(&plan.replicas, im, item->copies[0].broker);
 	return plan;
 }

@@ -43,6 +43,13 @@ struct trash_partition_plan {
 	struct image_ids replicas; /* registered brokers; the holders are among them */
 	bool may_lack_records;     /* committed ones: no holder is known to have all */
 };
+struct trash_range {
+	int64_t start, end;
+};
+struct remote_log;
+/* The offsets that the restored partition has, together with its remote log, if any. */
+struct trash_range trash_plan_get_range(const struct trash_partition_plan *,
+					const struct remote_log *);
 /* Only brokers that the image has in service become holders. */
 struct trash_partition_plan trash_plan_partition(struct arena *, const struct trash_item *,
 						 int32_t partition, const struct image *);

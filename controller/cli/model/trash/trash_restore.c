@@ -12,12 +12,15 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/groups/subscribers.h"
 #include "controller/cli/model/trash/trash.h"
+#include "controller/cli/model/trash/trash_remote.h"
 
 #define PARTITIONS_MAX 10000 /* what the controller creates at once */
-#define AT_A_TIME 50         /* partitions: meanwhile the broker's trash gives no space back */
+#define REMOTE_STORAGE "remote.storage.enable"
+#define AT_A_TIME 50 /* partitions: meanwhile the broker's trash gives no space back */
 
 struct restore {
 	struct cli *cli;
+	const struct image *image;
 	const struct trash_item *item;
 	const char *name;
 	struct uuid id;
@@ -25,6 +28,24 @@ struct restore {
 	struct trash_partition_plan *plans;
 	int32_t n;
 };
+
+static const struct remote_log *find_remote(const struct restore *r, int32_t partition)
+{
+	return trash_remote_find(r->image, r->item, partition);
+}
+
+static bool has_remote(const struct restore *r)
+{
+	for (int32_t p = 0; p < r->n; p++)
+		if (find_remote(r, p))
+			return true;
+	return false;
+}
+
+static struct trash_range get_range(const struct restore *r, int32_t partition)
+{
+	return trash_plan_get_range(&r->plans[partition], find_remote(r, partition));
+}
 
 static Weir__BrokerIds *new_ids(struct cli *cli, const struct image_ids *ids)
 {
@@ -49,11 +70,15 @@ static void add_config(struct cli *cli, Weir__CreateTopic *t, const char *name, 
 static void add_configs(const struct restore *r, Weir__CreateTopic *t)
 {
 	const Weir__TrashEntry *e = r->item->newest;
+	bool is_tiered = has_remote(r);
 
-	t->configs = arena_must(&r->cli->mem, sizeof(*t->configs) * (e->n_configs + 3));
+	t->configs = arena_must(&r->cli->mem, sizeof(*t->configs) * (e->n_configs + 4));
+	if (is_tiered)
+		add_config(r->cli, t, REMOTE_STORAGE, "true");
 	if (r->item->kind == TRASH_KIND_TOPIC && e->n_replicas > 0) {
 		for (size_t i = 0; i < e->n_configs; i++)
-			add_config(r->cli, t, e->configs[i]->name, e->configs[i]->value);
+			if (!is_tiered || strcmp(e->configs[i]->name, REMOTE_STORAGE) != 0)
+				add_config(r->cli, t, e->configs[i]->name, e->configs[i]->value);
 		return;
 	}
 	add_config(r->cli, t, "cleanup.policy", "delete");
@@ -92,8 +117,8 @@ static void add_copied_ends(const struct restore *r, Weir__RestoredTopic *m)
 
 		if (!e->has_copied_end || p < 0 || p >= r->n || r->plans[p].n_holders == 0)
 			continue;
-		m->copied_ends[p] = i64_max(m->copied_ends[p],
-					    i64_min(e->copied_end, r->plans[p].holders[0].end));
+		m->copied_ends[p] =
+			i64_max(m->copied_ends[p], i64_min(e->copied_end, get_range(r, p).end));
 		m->n_copied_ends = (size_t)r->n;
 	}
 }
@@ -221,10 +246,83 @@ static int drop_short_holders(const struct restore *r, int32_t partition)
 	return CLI_OK;
 }
 
+/* Releases without tiered storage accepted the config, too. */
+static bool was_tiered(const struct restore *r)
+{
+	const Weir__TrashEntry *e = r->item->newest;
+	struct topic_conf conf = { 0 };
+
+	for (size_t i = 0; i < e->n_configs; i++)
+		topic_conf_set(&conf, str_of(e->configs[i]->name), str_of(e->configs[i]->value));
+	return conf.remote_storage && trash_remote_has_store(r->image);
+}
+
+static int check_remote_logs(const struct restore *r)
+{
+	if (!was_tiered(r))
+		return CLI_OK;
+	if (!uuid_eq(r->id, r->item->topic_id)) {
+		fprintf(stderr, "note: this restores only the records in the brokers' trash%s\n",
+			r->item->kind == TRASH_KIND_START
+				? "; for those in the object store see weir tier restore --trimmed"
+				: ", not those in the object store");
+		return CLI_OK;
+	}
+	for (int32_t p = 0; p < r->n; p++) {
+		long long start = get_range(r, p).start;
+
+		if (find_remote(r, p) || start == 0)
+			continue;
+		if (!r->accepts_loss)
+			return cli_fail(
+				r->cli, CLI_UNSAFE,
+				"partition %d: the records below offset %lld are no longer in the "
+				"object store; nothing was changed. --accept-loss restores what "
+				"there is",
+				p, start);
+		fprintf(stderr,
+			"warning: %s-%d: the records below offset %lld are no longer in the "
+			"object store\n",
+			r->name, p, start);
+	}
+	return CLI_OK;
+}
+
+/* Their time in the trash may have ended while the brokers staged their entries. */
+static int check_remote_logs_kept(const struct restore *r)
+{
+	struct view now;
+	int code = CLI_OK;
+
+	if (!has_remote(r) || (code = view_load(r->cli, &now)))
+		return code;
+	for (int32_t p = 0; !code && p < r->n; p++) {
+		const struct remote_log *was = find_remote(r, p);
+		const struct remote_log *is = remote_log_find(now.image, r->id, p);
+
+		if (was && was->n_segments > 0 && (!is || !is->is_open || is->start > was->start))
+			code = cli_fail(r->cli, CLI_PARTLY,
+					"%s is restored, but records of partition %d have "
+					"meanwhile expired "
+					"in the object store; see weir tier status",
+					r->name, p);
+	}
+	view_fini(&now);
+	return code;
+}
+
 static int check_plans(const struct restore *r, const struct trash_list *list)
 {
 	if (r->accepts_loss)
 		return CLI_OK;
+	if (r->item->newest->n_replicas == 0 && has_remote(r))
+		return cli_fail(
+			r->cli, CLI_UNSAFE,
+			"%s is in the object store, but no longer in the trash of a broker in "
+			"service. It may lack the records that were not uploaded, and would have "
+			"no retention limit in place of its configs. Nothing was changed; "
+			"--accept-loss restores what there is",
+			r->item->newest->topic);
 	if (r->item->newest->n_replicas == 0)
 		return cli_fail(
 			r->cli, CLI_UNSAFE,
@@ -264,10 +362,10 @@ static void print_result(const struct restore *r, const char *result)
 		for (int32_t k = 0; k < plan->n_holders; k++)
 			ids[k] = plan->holders[k].broker;
 		out_z(&o, arena_printf(&r->cli->mem, "%s-%d", r->name, p).at);
-		out_i64(&o, plan->n_holders > 0 ? plan->holders[0].start : 0);
-		out_i64(&o, plan->n_holders > 0 ? plan->holders[0].end : 0);
+		out_i64(&o, get_range(r, p).start);
+		out_i64(&o, get_range(r, p).end);
 		out_ids(&o, ids, plan->n_holders);
-		out_z(&o, plan->n_holders > 0 ? result : "empty");
+		out_z(&o, plan->n_holders > 0 || find_remote(r, p) ? result : "empty");
 	}
 	out_end(&o);
 }
@@ -366,6 +464,7 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 		       const struct trash_item *item, const char *name)
 {
 	struct restore r = { .cli = cli,
+			     .image = v->image,
 			     .item = item,
 			     .name = name,
 			     .id = item->topic_id,
@@ -383,8 +482,8 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 	r.plans = arena_must(&cli->mem, sizeof(*r.plans) * (size_t)r.n);
 	for (int32_t p = 0; p < r.n; p++)
 		r.plans[p] = trash_plan_partition(&cli->mem, item, p, v->image);
-	if ((code = check_plans(&r, list)) || (code = create_topic(&r, true)) ||
-	    (code = check_running_consumers(&r, v, list)))
+	if ((code = check_plans(&r, list)) || (code = check_remote_logs(&r)) ||
+	    (code = create_topic(&r, true)) || (code = check_running_consumers(&r, v, list)))
 		return code;
 	if (cli_switch(cli, "dry-run")) {
 		print_result(&r, "would be restored");
@@ -395,7 +494,7 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 			code = stage_on_broker(&r, v->image->brokers[i], p);
 	for (int32_t p = 0; !code && p < r.n; p++)
 		code = drop_short_holders(&r, p);
-	if (code || (code = create_topic(&r, false)))
+	if (code || (code = create_topic(&r, false)) || (code = check_remote_logs_kept(&r)))
 		return code;
 	print_result(&r, "restored");
 	note_whole_batches(&r);
