@@ -5,6 +5,7 @@
 
 #include "broker/log/lookup.h"
 #include "broker/mirror/fetch_priv.h"
+#include "broker/shard/partition/remote_range.h"
 #include "broker/shard/serve/append_mirrored.h"
 #include "common/base/log.h"
 
@@ -29,10 +30,11 @@ struct copy_view fetch_make_view(struct mirror_partition *mp)
 {
 	struct partition *p = mp->partition;
 	const struct image_mirroring *m = &p->mirroring;
-	int64_t start = plog_start(p->log), end = mirrored_get_position(p);
+	int64_t start = partition_get_start(p), end = mirrored_get_position(p);
 
 	return (struct copy_view){
-		.start = start,
+		.start = plog_start(p->log),
+		.n_remote = i64_max(plog_start(p->log) - start, 0),
 		.end = end,
 		.high_watermark = p->replica.high_watermark,
 		.compacted_to = p->compacted_to,
@@ -186,7 +188,7 @@ static void trim_log(struct mirror_partition *mp)
 		return;
 	view = fetch_make_view(mp);
 	to = copier_get_trim(&mp->copier, &view);
-	if (to <= view.start)
+	if (to <= partition_get_start(mp->partition))
 		return;
 	if (mirrored_trim(mp->partition, to) != MIRRORED_OK)
 		f->trim_ms = i64_min(f->trim_ms, view.now_ms + TRIM_RETRY_MS);

@@ -176,6 +176,9 @@ bool mirror_copies_config(struct str name)
 
 	if (row == NULL || row->is_idle || topic_conf_is_extension(row))
 		return false;
+	/* Each cluster has its own object store, or none. */
+	if (str_has_prefix(name, STR("remote.")) || str_has_prefix(name, STR("local.retention.")))
+		return false;
 	return !str_has_prefix(name, STR("internal.")) &&
 	       !str_has_suffix(name, STR(".throttled.replicas")) &&
 	       !str_eq(name, STR("min.insync.replicas")) && !str_eq(name, STR("preallocate")) &&

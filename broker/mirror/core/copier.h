@@ -19,6 +19,7 @@
 /* The local log and the clocks, as they are now. */
 struct copy_view {
 	int64_t start, high_watermark;
+	int64_t n_remote;     /* offsets below `start` that only the object store has */
 	int64_t end;          /* where the log continues; after a skip, beyond its last batch */
 	int64_t compacted_to; /* here */
 	const struct epoch_cache *epochs;

@@ -137,7 +137,7 @@ void copier_explain(const struct copier *c, const struct copy_view *v, const cha
 			       " on, after an unclean election, a restore or a recreated "
 			       "topic: weir mirror resume %s moves them to the trash and follows "
 			       "the source, weir mirror failover keeps them",
-			       i64_max(c->diverged_at, v->start), mirror);
+			       i64_max(c->diverged_at, v->start - v->n_remote), mirror);
 		break;
 	case MIRROR_PARTITION_GAP:
 		(void)snprintf(out, cap,

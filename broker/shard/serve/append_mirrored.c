@@ -10,6 +10,8 @@
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/partition_write.h"
+#include "broker/shard/partition/remote_range.h"
+#include "broker/shard/tier/tier_task.h"
 #include "common/base/log.h"
 #include "common/meta/restoring.h"
 #include "common/wire/marker.h"
@@ -225,7 +227,7 @@ enum mirrored_result mirrored_skip_to(struct partition *p, int64_t source_log_st
 		return room;
 	if (source_log_start > INT64_MAX - INT32_MAX)
 		return MIRRORED_INVALID;
-	if (is_log_empty(p))
+	if (is_log_empty(p) && partition_get_start(p) == plog_end(p->log)) /* in both tiers */
 		return restart_empty_log(p, source_log_start, NULL);
 	if (source_end != source_log_start) {
 		p->copy.skipped_to = source_log_start;
@@ -246,7 +248,8 @@ enum mirrored_result mirrored_trim(struct partition *p, int64_t source_log_start
 		return MIRRORED_OFFLINE;
 	if (!partition_is_leader(p) || !p->mirroring.is_copy || p->discarding.is_cutting)
 		return MIRRORED_BUSY;
-	if (committed > p->replica.log_start)
+	if (committed > partition_get_start(p) &&
+	    !tier_task_raise_start(p, committed, below_source))
 		result = judge_error(p, discard_log_start(p, committed, below_source));
 	return result == MIRRORED_OK && committed < wanted ? MIRRORED_BUSY : result;
 }

@@ -4,12 +4,15 @@
  *   delete_records_check: a follower's fetch told its log start (partition_step) -> low_watermark
  *
  * Followers learn the new start from the answers to their fetches.  Each replica counts with the
- * start that is on its disk (durable_start.h). */
+ * start that is on its disk (durable_start.h).  With a remote log the start rises in the metadata
+ * first, and every replica follows it from there (local_log.h). */
 #include "broker/shard/serve/delete_records.h"
 
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/partition/remote_range.h"
+#include "broker/shard/tier/tier_task.h"
 
 static void begin(struct delete_op *, struct partition *);
 static int64_t low_watermark(const struct partition *);
@@ -31,6 +34,15 @@ void delete_call_work(struct call *call)
 	op_done(c);
 }
 
+static enum kerr raise_start(struct partition *p, int64_t offset)
+{
+	struct discard why = { DISCARD_TRIMMED, EVIDENCE_OPERATOR_ORDER };
+
+	if (offset <= partition_get_start(p) || tier_task_raise_start(p, offset, why))
+		return KERR_NONE;
+	return discard_log_start(p, offset, why) ? KERR_KAFKA_STORAGE_ERROR : KERR_NONE;
+}
+
 /* Only below the high watermark, and only where cleanup.policy has delete. */
 static void begin(struct delete_op *op, struct partition *p)
 {
@@ -46,10 +58,8 @@ static void begin(struct delete_op *op, struct partition *p)
 		if (op->offset < 0 || op->offset > p->replica.high_watermark)
 			op->error = KERR_OFFSET_OUT_OF_RANGE;
 	}
-	if (op->error == KERR_NONE && op->offset > p->replica.log_start &&
-	    discard_log_start(p, op->offset,
-			      (struct discard){ DISCARD_TRIMMED, EVIDENCE_OPERATOR_ORDER }))
-		op->error = KERR_KAFKA_STORAGE_ERROR;
+	if (op->error == KERR_NONE)
+		op->error = raise_start(p, op->offset);
 	if (op->error != KERR_NONE || low_watermark(p) >= op->offset) {
 		op->low_watermark = op->error == KERR_NONE ? low_watermark(p) : -1;
 		op_done(op->call);
@@ -64,7 +74,7 @@ static void begin(struct delete_op *op, struct partition *p)
 /* Over the replicas that are alive; one never heard of holds everything back. */
 static int64_t low_watermark(const struct partition *p)
 {
-	int64_t low = p->durable_start.offset;
+	int64_t low = i64_min(p->durable_start.offset, partition_get_start(p));
 
 	for (int32_t i = 0; i < p->replica.n_peers; i++) {
 		const struct replica_peer *peer = &replica_peers(&p->replica)[i];
@@ -83,6 +93,18 @@ void delete_records_check(struct partition *p)
 			op->low_watermark = low;
 			finish(op, KERR_NONE);
 		}
+}
+
+void delete_records_resume(struct partition *p)
+{
+	int64_t offset = 0;
+	enum kerr e;
+
+	LIST_FOR (op, &p->deletes, struct delete_op, node)
+		offset = i64_max(offset, op->offset);
+	if ((e = raise_start(p, offset)))
+		delete_records_fail(p, e);
+	delete_records_check(p);
 }
 
 void delete_records_fail(struct partition *p, enum kerr e)

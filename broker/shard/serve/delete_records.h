@@ -29,4 +29,5 @@ struct delete_call {
 
 void delete_call_work(struct call *);
 void delete_records_check(struct partition *); /* a replica's log start moved */
+void delete_records_resume(struct partition *); /* its remote log opened, closed or changed */
 void delete_records_fail(struct partition *, enum kerr);
