@@ -16,9 +16,9 @@ static const struct remote_log *get_row(const struct meta_rows *rows, int32_t at
 	return at < meta_rows_n(rows) ? meta_rows_at(rows, at) : NULL;
 }
 
-static void notify_replica(struct shard *s, const struct remote_log *row)
+static void notify_replica(struct shard *s, const struct remote_log *remote)
 {
-	struct partition *p = partition_find(s, row->topic_id, row->partition);
+	struct partition *p = partition_find(s, remote->topic_id, remote->partition);
 
 	if (p && p->state == PARTITION_OPEN)
 		PARTITION_NOTIFY(remote_changed, p);
