@@ -214,6 +214,7 @@ const struct partition_listener partition_listeners[] = {
 	{ .became_leader = tier_task_lead,
 	  .lost_leadership = tier_task_leave,
 	  .truncated = tier_task_note_truncation,
+	  .remote_changed = tier_task_refresh,
 	  .failed = tier_task_leave,
 	  .closed = tier_task_leave },
 	{ .change_ended = resume_reads },

@@ -228,7 +228,8 @@ enum tier_upload tier_plan_upload(const struct tier_state *s, const struct tier_
 {
 	int32_t doublings = s->deletions.n_failures ? BACKOFF_DOUBLINGS_MAX : BACKOFF_DOUBLINGS;
 
-	if (!f->remote->is_open || !may_use_store(f) || i64_max(s->trim_to, find_first_offset(f)) > f->remote->end ||
+	if (!f->remote->is_open || !may_use_store(f) ||
+	    i64_max(s->trim_to, find_first_offset(f)) > f->remote->end ||
 	    is_backing_off(s->uploads, f, doublings))
 		return TIER_UPLOAD_NONE;
 	if (is_segment_due(s, f) && !is_backing_off(s->reads, f, BACKOFF_DOUBLINGS))
@@ -321,8 +322,7 @@ static int64_t add_grace(const struct tier_facts *f, int64_t keep_ms)
 static struct tier_request make_raise(const struct tier_facts *f, int64_t offset, int64_t keep_ms,
 				      const char *reason)
 {
-	return (struct tier_request){ WEIR__TIER_ACTION__TIER_RAISE_START, offset,
-				      add_grace(f, keep_ms), reason };
+	return (struct tier_request){ TIER_RAISE_START, offset, add_grace(f, keep_ms), reason };
 }
 
 static struct tier_request plan_start(const struct tier_state *s, const struct tier_facts *f)
@@ -333,7 +333,8 @@ static struct tier_request plan_start(const struct tier_state *s, const struct t
 	if (s->trim_to > r->start)
 		return make_raise(f, s->trim_to, f->trash_ms, "trimmed");
 	if (find_first_offset(f) > r->end)
-		return make_raise(f, find_first_offset(f), f->trash_ms, "deleted before tiering began");
+		return make_raise(f, find_first_offset(f), f->trash_ms,
+				  "deleted before tiering began");
 	if ((start = find_retained_start(s, f, f->retention)) == r->start)
 		return (struct tier_request){ 0 };
 	routine = i64_min(start, find_retained_start(s, f, f->former_retention));
@@ -352,7 +353,7 @@ static struct tier_request plan_close(const struct tier_state *s, const struct t
 	if (f->topic ? f->local.start < i64_min(f->remote->start, f->local.high_watermark)
 		     : !f->may_delete || f->wall_ms - f->remote->deleted_ms < f->trash_ms)
 		return none;
-	return (struct tier_request){ .action = WEIR__TIER_ACTION__TIER_CLOSE,
+	return (struct tier_request){ .action = TIER_CLOSE,
 				      .offset = f->remote->end,
 				      .keep_ms = add_grace(f, f->topic ? f->trash_ms : 0),
 				      .reason = f->topic ? "switched off" : "topic deleted" };
@@ -364,11 +365,11 @@ struct tier_request tier_plan_request(const struct tier_state *s, const struct t
 	struct tier_request q = { 0 };
 
 	if (f->is_uploaded) {
-		q.action = WEIR__TIER_ACTION__TIER_COMMIT;
+		q.action = TIER_COMMIT;
 	} else if (f->has_deleted) {
-		q.action = WEIR__TIER_ACTION__TIER_FORGET;
+		q.action = TIER_FORGET;
 	} else if (f->has_upload_slot && !tier_owns_upload(s, f->remote)) {
-		q.action = WEIR__TIER_ACTION__TIER_BEGIN;
+		q.action = TIER_BEGIN;
 		q.keep_ms = f->abandoned_ms;
 	} else if (f->remote->is_open) {
 		if (f->topic)
@@ -376,7 +377,7 @@ struct tier_request tier_plan_request(const struct tier_state *s, const struct t
 		if (!q.action && tier_is_ending(f))
 			q = plan_close(s, f);
 	} else if (is_copying(f) && f->store_id != 0 && !f->local.is_changing) {
-		q.action = WEIR__TIER_ACTION__TIER_OPEN;
+		q.action = TIER_OPEN;
 		q.offset = f->local.start;
 	}
 	return q;

@@ -4,7 +4,6 @@
  * An upload, a deletion and a request may run at the same time, so a trim never waits for the
  * store.  Each request is fenced by the version that it was decided on. */
 #pragma once
-#include "cluster/tier.pb-c.h"
 #include "common/meta/config/topic_conf.h"
 #include "common/meta/remote_log.h"
 
@@ -36,7 +35,7 @@ struct tier_backoff {
 	int64_t failed_ms; /* monotonic */
 };
 
-struct tier_state { /* what a task remembers; zeroed at first */
+struct tier_state {            /* what a task remembers; zeroed at first */
 	int64_t trim_to;       /* the start that DeleteRecords or a mirror has asked for */
 	bool is_tail_due;      /* retention also checks the records that are only local */
 	int64_t flush_to;      /* remote.copy.interval.ms has passed for the records below */
@@ -50,7 +49,8 @@ struct tier_state { /* what a task remembers; zeroed at first */
 
 struct tier_facts {
 	const struct remote_log *remote; /* never NULL; zeroed if there is no row */
-	const struct image_topic *topic; /* NULL: deleted; then so is `conf`, and `local` is zeroed */
+	const struct image_topic
+		*topic; /* NULL: deleted; then so is `conf`, and `local` is zeroed */
 	const struct topic_conf *conf;
 	int32_t replication_factor;
 	struct tier_local_log local;
@@ -60,7 +60,7 @@ struct tier_facts {
 	int64_t trash_ms, abandoned_ms;
 	uint64_t store_id; /* 0: not confirmed */
 	bool is_store_failing;
-	bool may_delete; /* the discard gate lets objects go */
+	bool may_delete;                                /* the discard gate lets objects go */
 	bool has_upload_slot, is_uploaded, has_deleted; /* each waits for a request */
 };
 
@@ -83,8 +83,18 @@ enum tier_upload tier_plan_upload(const struct tier_state *, const struct tier_f
 int32_t tier_plan_deletion(const struct tier_state *, const struct tier_facts *,
 			   uint64_t ids[TIER_DELETE_BATCH]);
 
+/* As TierAction in tier.proto. */
+enum tier_action {
+	TIER_NONE,
+	TIER_OPEN,
+	TIER_BEGIN,
+	TIER_COMMIT,
+	TIER_RAISE_START,
+	TIER_CLOSE,
+	TIER_FORGET
+};
 struct tier_request {
-	Weir__TierAction action; /* 0: none */
+	enum tier_action action;
 	int64_t offset, keep_ms;
 	const char *reason; /* of RAISE_START and CLOSE, for the log */
 };

@@ -7,6 +7,7 @@
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/remote_range.h"
+#include "broker/shard/tier/tier_task.h"
 #include "common/base/log.h"
 
 /* ---- the start ------------------------------------------------------------------------------- */
@@ -22,6 +23,7 @@ static void notify_replica(struct shard *s, const struct remote_log *remote)
 
 	if (p && p->state == PARTITION_OPEN)
 		PARTITION_NOTIFY(remote_changed, p);
+	tier_tasks_note_row(s, remote);
 }
 
 void local_logs_note_image(struct shard *s, const struct image *was)

@@ -2,6 +2,7 @@
  * submits it (discard_objects.h). */
 #pragma once
 #include "broker/core/tier/tier_plan.h"
+#include "common/env/env.h"
 #include "common/tier/object.h"
 
 struct object_removal {

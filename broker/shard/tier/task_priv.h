@@ -32,10 +32,10 @@ struct tier_task {
 	struct tier_state state;
 	int64_t begun_ms; /* monotonic: when state.nonce was drawn */
 	struct disk_waiter disk_waiter;
-	struct upload *upload;          /* until it is committed, or NULL */
-	struct object_removal *removal; /* until it is forgotten, or NULL */
-	bool is_uploading, is_removing; /* their jobs are running */
-	struct task_request *request;   /* in flight, or NULL */
+	struct upload *upload;           /* until it is committed, or NULL */
+	struct object_removal *removal;  /* until it is forgotten, or NULL */
+	bool is_uploading, is_removing;  /* their jobs are running */
+	struct task_request *request;    /* in flight, or NULL */
 	int64_t sent_version, resend_ms; /* no second request on that version before then */
 	int32_t n_refusals;              /* on that version */
 };
@@ -55,11 +55,11 @@ struct tier_tasks {
 	int32_t n_held[WORK_KINDS];
 	struct timer tick_timer, run_timer, throttle_timer;
 	int64_t tick_ms;
-	int64_t next_tail_ms;         /* tier_state.is_tail_due */
-	int64_t next_deletion_ms;     /* after one has failed */
-	int64_t break_ms;             /* when the metadata's history last broke; 0: never */
-	int32_t rank, n_active;       /* of this broker among the active ones; -1: it is not one */
-	bool is_store_failing;        /* no upload begins until a probe succeeds */
+	int64_t next_tail_ms;     /* tier_state.is_tail_due */
+	int64_t next_deletion_ms; /* after one has failed */
+	int64_t break_ms;         /* when the metadata's history last broke; 0: never */
+	int32_t rank, n_active;   /* of this broker among the active ones; -1: it is not one */
+	bool is_store_failing;    /* no upload begins until a probe succeeds */
 	struct store_probe probe;
 };
 

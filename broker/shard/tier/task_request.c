@@ -11,6 +11,8 @@
 #define REFUSALS_MAX 10
 #define RESPONSE_BYTES_MAX ((size_t)64 << 10)
 
+_Static_assert((int)TIER_FORGET == (int)WEIR__TIER_ACTION__TIER_FORGET, "the enums are the same");
+
 struct task_request {
 	struct ctl_call call;
 	struct arena arena;
@@ -67,23 +69,25 @@ static void describe_upload(Weir__AlterTier *m, const struct upload *u)
 	m->last_epoch = u->last_epoch;
 }
 
-static void fill_action(struct tier_task *t, const struct tier_facts *f, struct task_request *r)
+static void fill_action(struct tier_task *t, const struct tier_facts *f, enum tier_action action)
 {
+	struct task_request *r = t->request;
 	Weir__AlterTier *m = &r->body;
 
-	if (m->action == WEIR__TIER_ACTION__TIER_OPEN) {
+	m->action = (Weir__TierAction)action;
+	if (action == TIER_OPEN) {
 		m->has_store_id = true;
 		m->store_id = f->store_id;
-	} else if (m->action == WEIR__TIER_ACTION__TIER_BEGIN) {
+	} else if (action == TIER_BEGIN) {
 		if (t->state.nonce == 0) {
 			t->state.nonce = 1 + (uint32_t)prng_below(&t->shard->env->prng, UINT32_MAX);
 			t->begun_ms = f->mono_ms;
 		}
 		m->has_nonce = true;
 		m->nonce = t->state.nonce;
-	} else if (m->action == WEIR__TIER_ACTION__TIER_COMMIT) {
+	} else if (action == TIER_COMMIT) {
 		describe_upload(m, t->upload);
-	} else if (m->action == WEIR__TIER_ACTION__TIER_FORGET) {
+	} else if (action == TIER_FORGET) {
 		m->removed_ids = memcpy(r->removed_ids, t->removal->ids, sizeof(r->removed_ids));
 		m->n_removed_ids = (size_t)t->removal->n_removed;
 	}
@@ -105,11 +109,10 @@ static void send_request(struct tier_task *t, const struct tier_facts *f, struct
 	m->partition = t->partition;
 	m->leader_epoch = t->p ? t->p->replica.leader_epoch : -1;
 	m->version = t->sent_version = f->remote->version;
-	m->action = plan.action;
 	m->has_offset = m->has_keep_ms = true;
 	m->offset = plan.offset;
 	m->keep_ms = plan.keep_ms;
-	fill_action(t, f, r);
+	fill_action(t, f, plan.action);
 	weir__request__init(&r->request);
 	r->request.body_case = WEIR__REQUEST__BODY_ALTER_TIER;
 	r->request.alter_tier = m;

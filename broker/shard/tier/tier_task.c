@@ -155,10 +155,13 @@ static bool update_rank(struct tier_tasks *all)
 	return rank != all->rank || n_active != all->n_active;
 }
 
-static void note_row(struct shard *s, const struct remote_log *r)
+void tier_tasks_note_row(struct shard *s, const struct remote_log *r)
 {
-	struct tier_task *t = find_task(s, r->topic_id, r->partition);
+	struct tier_task *t;
 
+	if (!s->tier_tasks)
+		return;
+	t = find_task(s, r->topic_id, r->partition);
 	if (!t && is_caretaker(s, r))
 		t = add_task(s, r->topic_id, r->partition);
 	if (t)
@@ -182,13 +185,7 @@ void tier_tasks_note_image(struct shard *s, const struct image *was)
 		s->tier_tasks->break_ms = i64_max(env_mono_ms(s->env), 1);
 	if (update_rank(s->tier_tasks))
 		for (int32_t i = 0; i < meta_rows_n(rows); i++)
-			note_row(s, meta_rows_at(rows, i));
-}
-
-void tier_tasks_note_row(struct shard *s, const struct remote_log *r)
-{
-	if (s->tier_tasks)
-		note_row(s, r);
+			tier_tasks_note_row(s, meta_rows_at(rows, i));
 }
 
 /* ---- running --------------------------------------------------------------------------------- */

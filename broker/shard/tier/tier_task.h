@@ -4,6 +4,7 @@
 #include "broker/shard/partition/discard.h"
 
 struct image;
+struct remote_log;
 
 /* Asks a leader to raise its log start, for DeleteRecords or a mirror.  Call it before every such
  * trim; it waits neither for an upload nor for the store, and may be repeated.
@@ -17,6 +18,7 @@ bool tier_task_raise_start(struct partition *, int64_t offset, struct discard);
 /* These do nothing without an object store. */
 void tier_tasks_start(struct shard *);
 void tier_tasks_note_image(struct shard *, const struct image *was);
+void tier_tasks_note_row(struct shard *, const struct remote_log *); /* it changed or went */
 void tier_tasks_stop(struct shard *);
 void tier_tasks_free(struct shard *); /* after the partitions */
 

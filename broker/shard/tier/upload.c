@@ -122,7 +122,8 @@ static void copy_epochs(struct upload *u, const struct epoch_cache *c)
 		if (i + 1 < c->n && c->v[i + 1].start_offset <= r->base_offset)
 			continue;
 		r->epochs[r->n_epochs++] = c->v[i].epoch;
-		r->epoch_starts[r->n_epoch_starts++] = i64_max(c->v[i].start_offset, r->base_offset);
+		r->epoch_starts[r->n_epoch_starts++] =
+			i64_max(c->v[i].start_offset, r->base_offset);
 	}
 	u->last_epoch = epoch_cache_at(c, r->end - 1);
 }

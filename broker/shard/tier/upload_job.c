@@ -14,7 +14,8 @@ struct scan {
 	int64_t at;                    /* within the span, like the next two */
 	int64_t buffer_at, buffer_end; /* the bytes in the buffer */
 	int64_t next_offset;
-	uint32_t checked_crc, sent_crc; /* of the span, as it was checked and as the store reads it */
+	uint32_t checked_crc,
+		sent_crc; /* of the span, as it was checked and as the store reads it */
 	uint8_t buffer[];
 };
 
@@ -85,7 +86,8 @@ static enum err index_batch(struct scan *s)
 		return ERR_CORRUPT;
 	if (n == 0 || r->chunk_bytes[n - 1] + b.size > TIER_CHUNK_BYTES) {
 		r->chunk_max_timestamps[n++] = -1;
-		r->n_chunk_ends = r->n_chunk_bytes = r->n_chunk_max_timestamps = r->n_chunk_crcs = n;
+		r->n_chunk_ends = r->n_chunk_bytes = r->n_chunk_max_timestamps = r->n_chunk_crcs =
+			n;
 	}
 	if ((e = check_crc(s, &b, &r->chunk_crcs[n - 1])))
 		return e;
@@ -132,12 +134,15 @@ static enum err read_body(void *arg, void *to, size_t n, int64_t at)
 	return e;
 }
 
-static enum err begin_put(struct upload *u, enum tier_part part, char key[STORE_KEY_BYTES], struct text *why)
+static enum err begin_put(struct upload *u, enum tier_part part, char key[STORE_KEY_BYTES],
+			  struct text *why)
 {
 	if (atomic_load(&u->is_cancelled))
 		return ERR_CLOSED;
 	if (env_mono_ms(u->job.home) > u->deadline_ms) {
-		text_printf(why, "the upload took more than half of remote.log.abandoned.upload.ms; raise that option if the store is this slow");
+		text_printf(why,
+			    "the upload took more than half of remote.log.abandoned.upload.ms; "
+			    "raise that option if the store is this slow");
 		return ERR_TIMEOUT;
 	}
 	tier_format_key(&u->object, part, key);
