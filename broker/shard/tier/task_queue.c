@@ -44,7 +44,7 @@ static bool may_begin_segment(struct tier_tasks *all)
 
 static bool has_free_slot(struct tier_tasks *all, enum task_work kind)
 {
-	switch (kind) {
+	switch ((int)kind) {
 	case WORK_SEGMENT: return !all->is_store_failing && may_begin_segment(all);
 	case WORK_CHECKPOINT: return !all->is_store_failing && all->n_held[kind] < CHECKPOINTS_MAX;
 	case WORK_DELETION:
