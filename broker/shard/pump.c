@@ -27,6 +27,7 @@
 #include "broker/shard/tasks/service_check.h"
 #include "broker/shard/shard_image.h"
 #include "broker/shard/tier/tier_task.h"
+#include "broker/shard/tier/remote_cache.h"
 #include "common/wire/validate.h"
 
 #define INFLATED_BYTES_MAX ((size_t)256 << 20) /* one batch, decompressed for its check */
@@ -72,6 +73,7 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	maintenance_init(s);
 	service_check_init(s);
 	cold_read_init(s);
+	remote_cache_init(s);
 	flushing_init(s);
 	append_queue_init_shard(s);
 	s->dynamic = b->conf->dynamic;
@@ -110,6 +112,7 @@ void shard_stop(struct shard *s)
 	}
 	stream_stop_shard(s);
 	tier_tasks_stop(s);
+	remote_cache_stop(s);
 	if (s->mirror_hooks)
 		s->mirror_hooks->stop(s->mirror_hooks);
 	if (s->share_hooks)
@@ -124,6 +127,7 @@ void shard_free(struct shard *s)
 		partition_free(slot->value);
 	service_check_free(s);
 	cold_read_free(s);
+	remote_cache_free(s);
 	removal_forget(s);
 	tier_tasks_free(s);
 	dir_assignments_free(s);
