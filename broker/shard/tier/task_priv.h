@@ -45,6 +45,7 @@ struct store_probe {
 	bool is_running;
 	int64_t due_ms;
 	enum err error;
+	char why[STORE_WHY_BYTES];
 };
 
 struct tier_tasks {
@@ -64,7 +65,7 @@ struct tier_tasks {
 };
 
 /* task_queue.c */
-void task_wake(struct tier_task *);
+void task_schedule(struct tier_task *);
 /* Returns whether the task has the slot.  If not, it is woken when it is its turn. */
 bool task_take_slot(struct tier_task *, enum task_work);
 void task_release_slot(struct tier_task *, enum task_work); /* or its place in the queue */

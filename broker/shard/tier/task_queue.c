@@ -20,7 +20,7 @@ static void schedule_run(struct tier_tasks *all)
 		timer_after_ms(all->shard->env, &all->run_timer, 0);
 }
 
-void task_wake(struct tier_task *t)
+void task_schedule(struct tier_task *t)
 {
 	if (list_empty(&t->in_ready))
 		list_push_back(&t->shard->tier_tasks->ready, &t->in_ready);
@@ -86,7 +86,7 @@ void task_grant_slots(struct tier_tasks *all)
 			if (!has_free_slot(all, kind))
 				break;
 			set_held(slot->task, kind, true);
-			task_wake(slot->task);
+			task_schedule(slot->task);
 		}
 }
 
@@ -96,17 +96,17 @@ static void run_probe(struct job *job)
 {
 	struct tier_tasks *all = CONTAINER_OF(job, struct tier_tasks, probe.job);
 	const struct broker *b = all->shard->broker;
-	char key[STORE_KEY_BYTES], buf[STORE_WHY_BYTES];
+	char key[STORE_KEY_BYTES];
 	struct store_bytes id;
 	struct text why;
 	enum err e;
 
-	text_init(&why, buf, sizeof(buf));
+	text_init(&why, all->probe.why, sizeof(all->probe.why));
 	(void)snprintf(key, sizeof(key), "%s/store-id", b->cluster_id);
 	if (!(e = store_get_bytes(b->object_store, key, STORE_ID_BYTES_MAX, &id, &why)))
 		e = store_put_bytes(b->object_store, key, (struct str){ id.at, id.n }, &why);
 	mem_free(id.at);
-	all->probe.error = e;
+	all->probe.error = e == ERR_EXISTS ? ERR_OK : e;
 }
 
 static void on_probed(struct job *job)
@@ -115,7 +115,10 @@ static void on_probed(struct job *job)
 
 	all->probe.is_running = false;
 	all->probe.due_ms = env_mono_ms(all->shard->env) + PROBE_TICKS * all->tick_ms;
-	all->is_store_failing = all->probe.error && all->probe.error != ERR_EXISTS;
+	all->is_store_failing = all->probe.error != ERR_OK;
+	store_monitor_note_result(all->shard, &(struct store_result){ .use = STORE_UPLOAD,
+								      .error = all->probe.error,
+								      .why = all->probe.why });
 	schedule_run(all);
 }
 

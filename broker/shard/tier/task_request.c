@@ -54,7 +54,7 @@ static void on_response(struct ctl_call *c)
 			 F_I64("code", c->code), F_STR("why", c->message));
 	t->resend_ms = env_mono_ms(t->shard->env) + RESEND_MS * i64_max(t->n_refusals, 1);
 	task_free_request(t);
-	task_wake(t);
+	task_schedule(t);
 }
 
 static void describe_upload(Weir__AlterTier *m, const struct upload *u)

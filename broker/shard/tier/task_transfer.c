@@ -78,12 +78,12 @@ static void on_uploaded(struct job *job)
 		note_upload_result(t, u);
 	if (is_cancelled || u->error)
 		release_upload(t);
-	task_wake(t);
+	task_schedule(t);
 }
 
 static void resume_upload(struct disk_waiter *w)
 {
-	task_wake(CONTAINER_OF(w, struct tier_task, disk_waiter));
+	task_schedule(CONTAINER_OF(w, struct tier_task, disk_waiter));
 }
 
 static bool find_records(struct tier_task *t, int64_t offset, struct plog_read *span)
@@ -206,7 +206,7 @@ static void on_removed(struct job *job)
 		all->next_deletion_ms = now_ms + all->tick_ms;
 		task_drop_removal(t);
 	}
-	task_wake(t);
+	task_schedule(t);
 }
 
 static void start_removal(struct tier_task *t, const struct tier_facts *f, const uint64_t *ids,

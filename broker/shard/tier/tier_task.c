@@ -33,7 +33,7 @@ static void end_task(struct tier_task *t)
 		t->p->tier_task = NULL;
 	t->p = NULL;
 	t->has_ended = true;
-	task_wake(t);
+	task_schedule(t);
 }
 
 static struct tier_task *add_task(struct shard *s, struct uuid topic_id, int32_t partition)
@@ -83,7 +83,7 @@ void tier_task_refresh(struct partition *p)
 		p->tier_task->p = p;
 	}
 	if (p->tier_task)
-		task_wake(p->tier_task);
+		task_schedule(p->tier_task);
 }
 
 /* Others may have led since the last image, so only a waiting trim outlasts the epoch. */
@@ -113,7 +113,7 @@ void tier_task_note_truncation(struct partition *p, int64_t offset)
 	t->state.flush_to = i64_min(t->state.flush_to, offset);
 	if (offset < t->state.trim_to)
 		t->state.trim_to = 0;
-	task_wake(t);
+	task_schedule(t);
 }
 
 bool tier_task_raise_start(struct partition *p, int64_t offset, struct discard d)
@@ -165,7 +165,7 @@ void tier_tasks_note_row(struct shard *s, const struct remote_log *r)
 	if (!t && is_caretaker(s, r))
 		t = add_task(s, r->topic_id, r->partition);
 	if (t)
-		task_wake(t);
+		task_schedule(t);
 }
 
 /* A broker's first image also counts as a break if it merely has no saved position. */
@@ -247,7 +247,7 @@ static void on_tick(void *arg)
 	LIST_FOR (t, &all->all, struct tier_task, in_all) {
 		if (t->p && (is_tail_due || trash_is_urgent(s->broker, t->p->dir)))
 			t->state.is_tail_due = true;
-		task_wake(t);
+		task_schedule(t);
 	}
 	task_probe_store(all);
 	timer_after_ms(s->env, &all->tick_timer,
