@@ -15,6 +15,8 @@
 #include "broker/shard/serve/txn_verify.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/tasks/move.h"
+#include "broker/shard/tier/tier_task.h"
+#include "broker/shard/tier/local_log.h"
 #include "broker/shard/trash/trash_put.h"
 
 static void end_move(struct partition *p, enum kerr e)
@@ -203,10 +205,18 @@ const struct partition_listener partition_listeners[] = {
 	  .stalled = append_queue_note_stall,
 	  .failed = append_queue_close,
 	  .closed = append_queue_close },
+	{ .remote_changed = local_log_follow_start },
 	{ .lost_leadership = delete_records_fail,
+	  .remote_changed = delete_records_resume,
 	  .start_saved = delete_records_check,
 	  .failed = delete_records_fail,
 	  .closed = delete_records_fail },
+	{ .became_leader = tier_task_lead,
+	  .lost_leadership = tier_task_leave,
+	  .truncated = tier_task_note_truncation,
+	  .remote_changed = tier_task_refresh,
+	  .failed = tier_task_leave,
+	  .closed = tier_task_leave },
 	{ .change_ended = resume_reads },
 	{ .lost_leadership = cold_read_interrupt,
 	  .changing = cold_read_note_changing,
