@@ -63,8 +63,8 @@ PKGS := libevent_core libprotobuf-c zlib liblz4 libzstd libpcre2-8 openssl
 PKGS += libcurl jose jansson rdkafka expat
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
-ifneq ($(filter e2e combined interop% upgrade pages packages perf% fuzz fuzz-save sim-chance format changed,$(GOALS)),)
-$(shell sh deploy/setup.sh build test $(if $(filter packages interop% perf-app perf-schemas perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) \
+ifneq ($(filter e2e combined interop% tier-stores upgrade pages packages perf% fuzz fuzz-save sim-chance format changed,$(GOALS)),)
+$(shell sh deploy/setup.sh build test $(if $(filter packages interop% tier-stores perf-app perf-schemas perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) \
 	$(if $(filter perf-sick,$(GOALS)),sick) >&2)
 endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
@@ -148,7 +148,7 @@ pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstr
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-mirror sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
 	quick changed test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror perf-share perf-sustained perf-metadata \
-	sim-balancer perf-balance perf-sick perf-app perf-schemas \
+	sim-balancer perf-balance perf-sick perf-app perf-schemas perf-tier tier-stores \
 	interop-mirror arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -312,8 +312,10 @@ story: $(story_T) ## golden narratives
 	@$(run) $(JOBS) $^
 e2e: all tools $(e2e_T) ## real processes and real clients; T= picks
 	@$(run) $(WAITING_JOBS) $(e2e_T)
-interop: all ## clients and tools that others wrote, from their registries; T= picks
+interop: all $(B)/tests/e2e/store_driver ## clients and tools that others wrote, from their registries; T= picks
 	@TEST_TIMEOUT=7200 $(run) $(JOBS) $(call pick,$(wildcard tests/interop/*.py))
+tier-stores: all $(B)/tests/e2e/store_driver ## tiered storage on MinIO and SeaweedFS, with kills and a restore; needs micromamba
+	@TEST_TIMEOUT=7200 $(run) 1 tests/interop/tier_stores.py
 interop-mirror: all ## mirrors of Apache Kafka 4.4 and 2.8, with kills, a promotion and the way back
 	@TEST_TIMEOUT=7200 $(run) 1 $(call pick,$(wildcard tests/interop/kafka_mirror_*.py))
 upgrade: all ## the released version's clusters, directories and scripts with these programs
@@ -402,6 +404,8 @@ perf-schemas: all ## decoding Avro, Protobuf and JSON Schema records, beside con
 	BUILD=$(abspath $(B)) tests/perf/schemas.py
 perf-balance: all ## produce latency during the balancer's moves, and during the same moves without a throttle
 	BUILD=$(abspath $(B)) tests/perf/balance.py
+perf-tier: all tools ## tiered storage: replay, produce latency, a new replica, memory; needs micromamba; ARGS=--help
+	BUILD=$(abspath $(B)) tests/perf/tier.py $(ARGS)
 perf-metadata: all ## what one metadata change of each kind costs among few and among many
 	BUILD=$(abspath $(B)) tests/perf/metadata.py
 perf-scale: all ## what a partition costs when there are 100, 1,000 and 10,000
