@@ -100,7 +100,8 @@ static int read_chunk(struct appending *a, struct append_task *t, int64_t want)
 		return CLI_OK;
 	}
 	backup_file_path(a->dir, t->source->name, t->task.number, saved->files[t->file], path);
-	if ((problem = backup_read_batches(path, saved->files[t->file], t->at, want, &a->buffer)))
+	if ((problem = backup_read_batches(a->dir, path, saved->files[t->file], t->at, want,
+					   &a->buffer)))
 		return cli_fail(a->cluster->cli, CLI_FAILED, "%s: %s", path, problem);
 	t->at += (int64_t)a->buffer.n;
 	if (t->at == saved->files[t->file]->bytes) {

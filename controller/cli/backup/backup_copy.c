@@ -8,7 +8,6 @@
 
 #define FETCH_BYTES (8 << 20)
 #define PARTITION_BYTES (4 << 20)
-#define FILE_BYTES ((int64_t)256 << 20)
 #define COMPACTED_SLACK_BYTES ((int64_t)64 << 20)
 #define RESTARTS_MAX 10
 #define QUIET_MS 5000 /* how long a moment without commits is looked for */
@@ -224,11 +223,12 @@ static int save_batches(struct backup_copy *c, struct copy_task *t, struct str b
 	struct arena *mem = &c->cluster->mem;
 	char path[BACKUP_PATH_BYTES];
 
-	if (!f || f->bytes >= FILE_BYTES ||
+	if (!f || !backup_file_can_grow(c->dir, f) ||
 	    (f->base_offset < p->start_offset && f->generation < c->generation)) {
 		weir__backup_file__init(f = arena_must(mem, sizeof(*f)));
 		f->generation = c->generation;
 		f->base_offset = base_offset;
+		backup_file_begin(c->dir, f);
 		BACKUP_PUSH(mem, p->files, p->n_files, f);
 	}
 	if (!p->last)

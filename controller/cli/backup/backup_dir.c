@@ -4,8 +4,10 @@
 #include "common/base/crc32c.h"
 #include "common/base/map.h"
 #include "common/base/text.h"
+#include "controller/cli/backup/backup_store.h"
 #include "controller/cli/base/files.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/store_client.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -18,6 +20,7 @@
 #include <unistd.h>
 
 #define ROOT_BYTES_MAX 3000 /* leaves room for the longest name below it */
+#define FILE_BYTES ((int64_t)256 << 20)
 #define MANIFEST "manifest"
 #define DIRS_ABOVE_FILE 3 /* data/N/TOPIC-P */
 
@@ -28,6 +31,8 @@ static const char *path_in(const struct backup_dir *d, const char *name)
 
 const char *backup_dir_manifest_path(const struct backup_dir *d, int64_t generation)
 {
+	if (d->store)
+		return backup_store_manifest_path(d->store, generation);
 	if (generation == 0)
 		return path_in(d, MANIFEST);
 	return arena_printf(&d->cli->mem, "%s/" MANIFEST ".%lld", d->path, (long long)generation)
@@ -107,6 +112,12 @@ int backup_dir_open(struct backup_dir *d, struct cli *cli, const char *path, boo
 	*d = (struct backup_dir){ .cli = cli, .path = path, .lock_fd = -1 };
 	if (!*path || strlen(path) > ROOT_BYTES_MAX)
 		return cli_fail(cli, CLI_USAGE, "the directory's name is empty or too long");
+	if (store_client_is_url(path))
+		return backup_store_open(d, to_write);
+	if (cli_flag(cli, "store-config"))
+		return cli_fail(cli, CLI_USAGE,
+				"--store-config needs s3://BUCKET/PREFIX or file:///PATH, not %s",
+				path);
 	if (to_write && (e = dirs_make(path)))
 		return cli_fail(cli, CLI_FAILED, "cannot create %s: %s", path, err_text(e));
 	if ((code = list_dir(d, &is_foreign)))
@@ -123,13 +134,22 @@ void backup_dir_close(struct backup_dir *d)
 {
 	if (d->lock_fd >= 0)
 		close(d->lock_fd);
+	if (d->store)
+		backup_store_close(d->store);
 	mem_free(d->earlier);
+}
+
+int backup_dir_check_store(const struct backup_dir *d)
+{
+	return d->store ? backup_store_check_requests(d->store) : CLI_OK;
 }
 
 /* ---- manifests ------------------------------------------------------------------------------- */
 
 bool backup_dir_is_new(const struct backup_dir *d)
 {
+	if (d->store)
+		return !backup_store_has_generation(d->store, 0);
 	return d->n_earlier == 0 && access(backup_dir_manifest_path(d, 0), F_OK) != 0 &&
 	       errno == ENOENT;
 }
@@ -138,9 +158,11 @@ const char *backup_dir_read_manifest(struct backup_dir *d, int64_t generation,
 				     Weir__BackupManifest **m)
 {
 	struct str bytes;
-	enum err e = file_read_all(d->cli, backup_dir_manifest_path(d, generation), &bytes);
+	enum err e;
 
-	if (e)
+	if (d->store)
+		return backup_store_read_manifest(d->store, generation, m);
+	if ((e = file_read_all(d->cli, backup_dir_manifest_path(d, generation), &bytes)))
 		return e == ERR_NOT_FOUND ? "missing" : err_text(e);
 	return backup_manifest_parse(&d->cli->mem, bytes, m);
 }
@@ -153,6 +175,8 @@ int backup_dir_load(struct backup_dir *d, int64_t generation, Weir__BackupManife
 		return CLI_OK;
 	if (generation > 0 && !(problem = backup_dir_read_manifest(d, generation, m)))
 		return CLI_OK;
+	if (d->store)
+		return backup_store_fail_load(d->store, generation, problem);
 	if (generation > 0 && access(backup_dir_manifest_path(d, generation), F_OK) != 0)
 		return cli_fail(d->cli, CLI_MISSING, "%s is missing; see: weir backup list %s",
 				backup_dir_manifest_path(d, generation), d->path);
@@ -253,6 +277,8 @@ int backup_dir_commit(struct backup_dir *d, const Weir__BackupManifest *previous
 	bool is_foreign;
 	int code = CLI_OK;
 
+	if (d->store)
+		return backup_store_commit(d->store, next);
 	for (size_t i = 0; i < next->n_topics; i++) {
 		const Weir__BackupTopic *t = next->topics[i];
 		const Weir__BackupTopic *before = backup_topic_named(previous, t->name);
@@ -271,6 +297,8 @@ int backup_dir_commit(struct backup_dir *d, const Weir__BackupManifest *previous
 
 int backup_dir_replace_newest(struct backup_dir *d, const Weir__BackupManifest *m)
 {
+	if (d->store)
+		return backup_store_commit(d->store, m);
 	return write_manifest(d, m, backup_dir_manifest_path(d, 0));
 }
 
@@ -279,19 +307,60 @@ int backup_dir_replace_newest(struct backup_dir *d, const Weir__BackupManifest *
 void backup_file_path(const struct backup_dir *d, const char *topic, int32_t partition,
 		      const Weir__BackupFile *f, char out[BACKUP_PATH_BYTES])
 {
-	snprintf(out, BACKUP_PATH_BYTES, "%s/data/%lld/%s-%d/%020lld.log", d->path,
-		 (long long)f->generation, topic, partition, (long long)f->base_offset);
+	if (d->store)
+		snprintf(out, BACKUP_PATH_BYTES, "%s/data/%s-%d/%020lld.%016llx.log", d->path,
+			 topic, partition, (long long)f->base_offset,
+			 (unsigned long long)f->object_id);
+	else
+		snprintf(out, BACKUP_PATH_BYTES, "%s/data/%lld/%s-%d/%020lld.log", d->path,
+			 (long long)f->generation, topic, partition, (long long)f->base_offset);
+}
+
+void backup_file_begin(const struct backup_dir *d, Weir__BackupFile *f)
+{
+	if (d->store)
+		backup_store_begin_file(d->store, f);
+}
+
+bool backup_file_can_grow(const struct backup_dir *d, const Weir__BackupFile *f)
+{
+	return d->store ? backup_store_is_staged(d->store, f) : f->bytes < FILE_BYTES;
+}
+
+const char *backup_file_read(const struct backup_dir *d, const char *path, int64_t at, int64_t n,
+			     void *to)
+{
+	ssize_t got = 1;
+	int fd;
+
+	if (d->store)
+		return backup_store_read(d->store, path, at, n, to);
+	if ((fd = open(path, O_RDONLY | O_CLOEXEC)) < 0)
+		return errno == ENOENT ? "missing" : strerror(errno);
+	for (int64_t done = 0; done < n && got > 0; done += got)
+		got = pread(fd, (char *)to + done, (size_t)(n - done), at + done);
+	if (!close_after(fd, got >= 0))
+		return strerror(errno);
+	return got > 0 ? NULL : BACKUP_TRUNCATED;
+}
+
+static int64_t get_file_size(const struct backup_dir *d, const char *path)
+{
+	struct stat st;
+
+	if (d->store)
+		return backup_store_get_size(d->store, path);
+	return stat(path, &st) == 0 ? st.st_size : -1;
 }
 
 bool backup_dir_has_files(const struct backup_dir *d, const char *topic, int32_t number,
 			  const Weir__BackupPartition *p)
 {
 	char path[BACKUP_PATH_BYTES];
-	struct stat st;
 
 	for (size_t i = 0; i < p->n_files; i++) {
 		backup_file_path(d, topic, number, p->files[i], path);
-		if (stat(path, &st) != 0 || st.st_size < p->files[i]->bytes)
+		if (get_file_size(d, path) < p->files[i]->bytes)
 			return false;
 	}
 	return true;
@@ -312,8 +381,8 @@ static bool make_parents(const struct backup_dir *d, const char *path)
 
 /* The truncation removes what an interrupted run left.  Writeback starts at once, so that little is
  * left for the commit to wait for. */
-int backup_file_append(const struct backup_dir *d, const char *path, Weir__BackupFile *f,
-		       struct str batches)
+static int append_to_disk(const struct backup_dir *d, const char *path, const Weir__BackupFile *f,
+			  struct str batches)
 {
 	int fd = f->bytes > 0 || make_parents(d, path)
 			 ? open(path, O_WRONLY | O_CLOEXEC | (f->bytes > 0 ? 0 : O_CREAT), 0600)
@@ -322,8 +391,17 @@ int backup_file_append(const struct backup_dir *d, const char *path, Weir__Backu
 
 	if (ok)
 		(void)sync_file_range(fd, f->bytes, 0, SYNC_FILE_RANGE_WRITE);
-	if (!close_after(fd, ok))
-		return fail_write(d, path);
+	return close_after(fd, ok) ? CLI_OK : fail_write(d, path);
+}
+
+int backup_file_append(const struct backup_dir *d, const char *path, Weir__BackupFile *f,
+		       struct str batches)
+{
+	int code = d->store ? backup_store_append(d->store, path, f, batches)
+			    : append_to_disk(d, path, f, batches);
+
+	if (code)
+		return code;
 	f->bytes += (int64_t)batches.n;
 	f->crc = crc32c(f->crc, batches.at, batches.n);
 	return CLI_OK;
@@ -339,6 +417,19 @@ struct used_files {
 	struct strmap by_path; /* -> struct file_use */
 };
 
+static void note_file(const struct backup_dir *d, const char *path, int64_t bytes,
+		      struct used_files *used)
+{
+	struct str name = str_of(path + strlen(d->path));
+	struct file_use *use = strmap_find(&used->by_path, name);
+
+	if (!use) {
+		use = arena_must(&used->mem, sizeof(*use));
+		strmap_put(&used->by_path, arena_str(&used->mem, name), use);
+	}
+	use->bytes = i64_max(use->bytes, bytes);
+}
+
 static void note_partition(struct backup_dir *d, const Weir__BackupTopic *t, size_t number,
 			   struct used_files *used)
 {
@@ -346,15 +437,9 @@ static void note_partition(struct backup_dir *d, const Weir__BackupTopic *t, siz
 
 	for (size_t i = 0; i < t->partitions[number]->n_files; i++) {
 		const Weir__BackupFile *f = t->partitions[number]->files[i];
-		struct file_use *use;
 
 		backup_file_path(d, t->name, (int32_t)number, f, path);
-		if (!(use = strmap_find(&used->by_path, str_of(path + strlen(d->path))))) {
-			use = arena_must(&used->mem, sizeof(*use));
-			strmap_put(&used->by_path,
-				   arena_str(&used->mem, str_of(path + strlen(d->path))), use);
-		}
-		use->bytes = i64_max(use->bytes, f->bytes);
+		note_file(d, path, f->bytes, used);
 	}
 }
 
@@ -368,6 +453,7 @@ static bool note_manifest(struct backup_dir *d, int64_t generation, struct used_
 	if (problem)
 		fprintf(stderr, "note: %s: %s; no old files are removed while it is there\n",
 			backup_dir_manifest_path(d, generation), problem);
+	note_file(d, backup_dir_manifest_path(d, generation), INT64_MAX, used);
 	for (size_t i = 0; !problem && i < m->n_topics; i++)
 		for (size_t k = 0; k < m->topics[i]->n_partitions; k++)
 			note_partition(d, m->topics[i], k, used);
@@ -401,7 +487,7 @@ static int64_t shrink_file(char *path, const struct file_use *use)
 	return st.st_size - (use ? use->bytes : 0);
 }
 
-static void remove_unused(struct backup_dir *d, const struct used_files *used)
+static int64_t remove_unused(struct backup_dir *d, const struct used_files *used)
 {
 	char pattern[2 * BACKUP_PATH_BYTES], *to = pattern;
 	int64_t freed = 0;
@@ -412,7 +498,7 @@ static void remove_unused(struct backup_dir *d, const struct used_files *used)
 			*to++ = '\\';
 	snprintf(to, BACKUP_PATH_BYTES / 4, "/data/[1-9]*/*-[0-9]*/[0-9]*.log");
 	if (glob(pattern, GLOB_NOSORT | GLOB_PERIOD, NULL, &found) != 0)
-		return;
+		return 0;
 	for (size_t i = 0; i < found.gl_pathc; i++) {
 		char *path = found.gl_pathv[i], *name = path + strlen(path);
 
@@ -421,15 +507,15 @@ static void remove_unused(struct backup_dir *d, const struct used_files *used)
 		freed += shrink_file(path, strmap_find(&used->by_path, str_of(name)));
 	}
 	globfree(&found);
-	if (freed > 0)
-		fprintf(stderr, "deleted %s of data that no generation uses\n",
-			text_of_bytes(d->cli, freed));
+	return freed;
 }
 
 int backup_dir_delete_manifest(struct backup_dir *d, int64_t generation)
 {
 	const char *path = backup_dir_manifest_path(d, generation);
 
+	if (d->store)
+		return backup_store_delete_generation(d->store, generation);
 	if (unlink(path) != 0)
 		return cli_fail(d->cli, CLI_FAILED, "cannot delete %s: %s", path, strerror(errno));
 	return CLI_OK;
@@ -440,16 +526,22 @@ void backup_dir_remove_unused(struct backup_dir *d)
 {
 	struct used_files used;
 	bool is_foreign, is_known;
+	int64_t freed = 0;
 
-	if (list_dir(d, &is_foreign))
+	if (d->store ? !backup_store_refresh(d->store) : list_dir(d, &is_foreign) != CLI_OK)
 		return;
 	arena_init(&used.mem, d->cli->mem.max_bytes);
 	strmap_init(&used.by_path, 0);
 	is_known = backup_dir_is_new(d) || note_manifest(d, 0, &used);
 	for (int i = 0; is_known && i < d->n_earlier; i++)
 		is_known = note_manifest(d, d->earlier[i], &used);
-	if (is_known && sync_path(d->path))
-		remove_unused(d, &used);
+	if (is_known && d->store)
+		freed = backup_store_remove_unused(d->store, &used.by_path);
+	else if (is_known && sync_path(d->path))
+		freed = remove_unused(d, &used);
+	if (freed > 0)
+		fprintf(stderr, "deleted %s of data that no generation uses\n",
+			text_of_bytes(d->cli, freed));
 	strmap_fini(&used.by_path);
 	arena_fini(&used.mem);
 }

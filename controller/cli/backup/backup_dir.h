@@ -1,4 +1,4 @@
-/* backup_dir.h - a backup directory.
+/* backup_dir.h - a backup directory.  For a URL, backup_store.h keeps the files instead.
  *
  *   manifest              the newest generation; replacing it commits a run
  *   manifest.N            earlier generations, which share the files that did not change
@@ -12,10 +12,12 @@
 #include "controller/cli/base/cli.h"
 
 #define BACKUP_PATH_BYTES 4096
+#define BACKUP_TRUNCATED "truncated: shorter than the manifest says"
 
 struct backup_dir {
 	struct cli *cli;
 	const char *path;
+	struct backup_store *store; /* NULL: a plain directory */
 	int lock_fd;
 	int64_t *earlier; /* generations of the files manifest.N, ascending; heap */
 	int n_earlier;
@@ -24,6 +26,8 @@ struct backup_dir {
 /* backup_dir_close is needed whatever this returns. */
 must_check int backup_dir_open(struct backup_dir *, struct cli *, const char *path, bool to_write);
 void backup_dir_close(struct backup_dir *);
+/* Fails if the store did: the files that could not be read may then be intact. */
+must_check int backup_dir_check_store(const struct backup_dir *);
 
 /* Generation 0 is the newest.  The manifest lies in cli->mem. */
 must_check int backup_dir_load(struct backup_dir *, int64_t generation, Weir__BackupManifest **);
@@ -47,6 +51,11 @@ bool backup_dir_has_files(const struct backup_dir *, const char *topic, int32_t 
 
 void backup_file_path(const struct backup_dir *, const char *topic, int32_t partition,
 		      const Weir__BackupFile *, char out[BACKUP_PATH_BYTES]);
+void backup_file_begin(const struct backup_dir *, Weir__BackupFile *); /* before its path is used */
+bool backup_file_can_grow(const struct backup_dir *, const Weir__BackupFile *);
+/* Reads exactly n bytes.  Returns NULL, or the problem. */
+const char *backup_file_read(const struct backup_dir *, const char *path, int64_t at, int64_t n,
+			     void *to);
 /* Writes behind file->bytes, and updates its size and checksum. */
 must_check int backup_file_append(const struct backup_dir *, const char *path, Weir__BackupFile *,
 				  struct str batches);

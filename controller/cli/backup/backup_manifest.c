@@ -7,19 +7,60 @@
 #include "common/meta/topic_names.h"
 
 #define MAGIC "WEIRBAK1"
+#define CATALOG_MAGIC "WEIRCAT1"
 #define MAGIC_BYTES 8
 #define HEAD_BYTES 12
 #define FILE_BYTES_MAX ((int64_t)1 << 32)
 
-struct str backup_manifest_pack(struct arena *mem, const Weir__BackupManifest *m)
+static struct str pack_message(struct arena *mem, const char *magic, const ProtobufCMessage *m)
 {
-	size_t n = weir__backup_manifest__get_packed_size(m);
+	size_t n = protobuf_c_message_get_packed_size(m);
 	uint8_t *at = arena_must(mem, HEAD_BYTES + n);
 
-	memcpy(at, MAGIC, MAGIC_BYTES);
-	weir__backup_manifest__pack(m, at + HEAD_BYTES);
+	memcpy(at, magic, MAGIC_BYTES);
+	protobuf_c_message_pack(m, at + HEAD_BYTES);
 	store_be32(at + MAGIC_BYTES, crc32c(0, at + HEAD_BYTES, n));
 	return (struct str){ (const char *)at, HEAD_BYTES + n };
+}
+
+struct str backup_manifest_pack(struct arena *mem, const Weir__BackupManifest *m)
+{
+	return pack_message(mem, MAGIC, &m->base);
+}
+
+struct str backup_catalog_pack(struct arena *mem, const Weir__BackupCatalog *c)
+{
+	return pack_message(mem, CATALOG_MAGIC, &c->base);
+}
+
+static const char *check_head(struct str bytes, const char *magic)
+{
+	const uint8_t *at = (const uint8_t *)bytes.at;
+
+	if (bytes.n < HEAD_BYTES || memcmp(at, magic, MAGIC_BYTES) != 0)
+		return "not a manifest that this version of weir can read";
+	if (load_be32(at + MAGIC_BYTES) != crc32c(0, at + HEAD_BYTES, bytes.n - HEAD_BYTES))
+		return "damaged: its checksum does not match";
+	return NULL;
+}
+
+const char *backup_catalog_parse(struct arena *mem, struct str bytes, Weir__BackupCatalog **out)
+{
+	const char *problem = check_head(bytes, CATALOG_MAGIC);
+	ProtobufCAllocator memory = arena_pb(mem);
+	Weir__BackupCatalog *c;
+
+	if (problem)
+		return problem;
+	c = weir__backup_catalog__unpack(&memory, bytes.n - HEAD_BYTES,
+					 (const uint8_t *)bytes.at + HEAD_BYTES);
+	if (!c || c->n_generations == 0)
+		return "damaged: it cannot be decoded";
+	for (size_t i = 0; i < c->n_generations; i++)
+		if (c->generations[i]->number <= (i > 0 ? c->generations[i - 1]->number : 0))
+			return "damaged: its generations are out of order";
+	*out = c;
+	return NULL;
 }
 
 static bool is_valid_partition(const Weir__BackupPartition *p, int64_t generation)
@@ -74,13 +115,12 @@ static bool is_valid_topic(const Weir__BackupTopic *t, int64_t generation)
 const char *backup_manifest_parse(struct arena *mem, struct str bytes, Weir__BackupManifest **out)
 {
 	const uint8_t *at = (const uint8_t *)bytes.at;
+	const char *problem = check_head(bytes, MAGIC);
 	ProtobufCAllocator memory = arena_pb(mem);
 	Weir__BackupManifest *m;
 
-	if (bytes.n < HEAD_BYTES || memcmp(at, MAGIC, MAGIC_BYTES) != 0)
-		return "not a manifest that this version of weir can read";
-	if (load_be32(at + MAGIC_BYTES) != crc32c(0, at + HEAD_BYTES, bytes.n - HEAD_BYTES))
-		return "damaged: its checksum does not match";
+	if (problem)
+		return problem;
 	m = weir__backup_manifest__unpack(&memory, bytes.n - HEAD_BYTES, at + HEAD_BYTES);
 	if (!m || m->generation < 1 || m->generation > INT32_MAX)
 		return "damaged: it cannot be decoded";

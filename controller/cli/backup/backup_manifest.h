@@ -7,6 +7,9 @@ struct str backup_manifest_pack(struct arena *, const Weir__BackupManifest *);
 /* NULL: it is valid.  Topic names are safe in paths, topics and files are in order, commits name
  * existing partitions.  Otherwise the problem, as static text. */
 const char *backup_manifest_parse(struct arena *, struct str bytes, Weir__BackupManifest **);
+/* The same for a catalog, which begins with "WEIRCAT1". */
+struct str backup_catalog_pack(struct arena *, const Weir__BackupCatalog *);
+const char *backup_catalog_parse(struct arena *, struct str bytes, Weir__BackupCatalog **);
 
 /* NULL: the manifest, which may be NULL, has no such topic. */
 Weir__BackupTopic *backup_topic_named(const Weir__BackupManifest *, const char *name);

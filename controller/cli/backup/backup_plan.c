@@ -171,6 +171,7 @@ int backup_plan_partition(const struct backup_dir *d, struct backup_scan *scan,
 	struct planning p = { .plan = plan, .start = saved->start_offset, .until_ms = until_ms };
 	char path[BACKUP_PATH_BYTES];
 	const char *problem = NULL;
+	int code;
 
 	*plan = (struct partition_plan){ .records_end = p.start, .oldest_ms = INT64_MAX };
 	map_init(&p.open, 0);
@@ -179,8 +180,8 @@ int backup_plan_partition(const struct backup_dir *d, struct backup_scan *scan,
 	scan->arg = &p;
 	for (size_t i = 0; !problem && !p.is_stopped && i < saved->n_files; i++) {
 		backup_file_path(d, t->name, number, saved->files[i], path);
-		problem =
-			backup_scan_file(scan, path, saved->files[i], &(struct backup_cursor){ 0 });
+		problem = backup_scan_file(d, scan, path, saved->files[i],
+					   &(struct backup_cursor){ 0 });
 	}
 	if (!problem && p.is_unreadable)
 		problem = "the batch at the given time cannot be decompressed";
@@ -191,6 +192,8 @@ int backup_plan_partition(const struct backup_dir *d, struct backup_scan *scan,
 	scan->arg = NULL;
 	if (!problem)
 		return CLI_OK;
+	if ((code = backup_dir_check_store(d)))
+		return code;
 	return cli_fail(d->cli, CLI_FAILED,
 			"%s: %s. Nothing was changed; name the other topics, or an earlier "
 			"--generation",

@@ -137,7 +137,8 @@ void backup_prune_after_run(struct backup_dir *d, const Weir__BackupManifest *ne
 			       d->n_earlier + 1);
 	} else if ((problem = plan_pruning(d, newest, policy, &plan))) {
 		fprintf(stderr, "warning: no generation is deleted: %s\n",
-			text_of_user(d->cli, problem));
+			backup_dir_check_store(d) ? "the store failed"
+						  : text_of_user(d->cli, problem));
 	} else if (delete_generations(d, &plan, policy)) {
 		fputs("warning: the backup is complete, but old generations remain\n", stderr);
 	}
@@ -195,12 +196,14 @@ static int prune_directory(struct backup_dir *d, bool is_dry)
 	    (code = backup_dir_check_newest(d, newest)) ||
 	    (code = backup_prune_read_policy(cli, newest, &policy)))
 		return code;
-	if ((problem = plan_pruning(d, newest, &policy, &plan)))
+	problem = plan_pruning(d, newest, &policy, &plan);
+	if (!problem && !is_dry && has_deletions(&plan) && !backup_verify_generation(d, newest))
+		problem = "the newest generation is damaged, so earlier ones may be needed; see "
+			  "weir backup verify --all";
+	if ((code = backup_dir_check_store(d)))
+		return code;
+	if (problem)
 		return cli_fail(cli, CLI_UNSAFE, "%s. Nothing was changed", problem);
-	if (!is_dry && has_deletions(&plan) && !backup_verify_generation(d, newest))
-		return cli_fail(cli, CLI_UNSAFE,
-				"the newest generation is damaged, so earlier ones may be needed; "
-				"see weir backup verify --all. Nothing was changed");
 	if (!is_dry) {
 		code = delete_generations(d, &plan, &policy);
 		backup_dir_remove_unused(d);

@@ -28,7 +28,8 @@ const Weir__BackupManifest *backup_rewind_find_generation(struct backup_dir *d, 
 	return NULL;
 }
 
-static bool has_batch(const char *path, const Weir__BackupFile *f, const Weir__BackupBatch *wanted)
+static bool has_batch(const struct backup_dir *d, const char *path, const Weir__BackupFile *f,
+		      const Weir__BackupBatch *wanted)
 {
 	struct batch b = { .base_offset = -1 };
 	struct codec_buf buffer;
@@ -37,7 +38,7 @@ static bool has_batch(const char *path, const Weir__BackupFile *f, const Weir__B
 	for (int64_t at = 0; at < f->bytes && b.base_offset < wanted->base_offset;
 	     at += (int64_t)buffer.n) {
 		buffer.n = 0;
-		if (backup_read_batches(path, f, at, READ_BYTES, &buffer))
+		if (backup_read_batches(d, path, f, at, READ_BYTES, &buffer))
 			break;
 		for (size_t i = 0; i < buffer.n && b.base_offset < wanted->base_offset;
 		     i += (size_t)b.size)
@@ -63,7 +64,7 @@ static bool continues_log(const struct backup_dir *d, const Weir__BackupTopic *t
 		if (f->end_offset <= before->last->base_offset)
 			continue;
 		backup_file_path(d, t->name, (int32_t)number, f, path);
-		return has_batch(path, f, before->last);
+		return has_batch(d, path, f, before->last);
 	}
 	return false;
 }

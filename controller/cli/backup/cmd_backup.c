@@ -65,25 +65,27 @@ static int cmd_backup_list(struct cli *cli)
 		{ "keep-monthly", 0, "N", "keep the last generation of each of N months" },        \
 		{ "keep-all", 0, NULL, "remove the stored policy, and keep every generation" }
 #define FLAG_GENERATION { "generation", 0, "N", "the generation to use (default: the newest)" }
+#define FLAG_STORE { "store-config", 0, "FILE", "remote.storage.* options, if DIR is an s3:// URL" }
 
 const struct cmd backup_commands[] = {
 	{ "backup list", "DIR", 1, 1, "list the generations in a backup directory", NULL,
 	  "weir backup list /backup/weir",
 	  .json = "BackupList[generation:int time:str cluster_id:str topics:int partitions:int "
 		  "bytes:int]",
-	  .complete = COMPLETE_FILES, .run = cmd_backup_list },
+	  .complete = COMPLETE_FILES, .run = cmd_backup_list, .flags = { FLAG_STORE } },
 	{ "backup create", "DIR [TOPIC...]", 1, CLI_ARGS_MAX,
 	  "back up a running cluster incrementally",
 	  "Copies records, topic configs, committed offsets, ACLs and quotas, but no passwords.\n"
 	  "Each run adds a generation and copies only new data. An interrupted run leaves the\n"
 	  "earlier generations valid. DIR stores the --keep flags as its policy, and a complete\n"
-	  "run applies it; see weir help backup prune. Without a policy, nothing is deleted.",
+	  "run applies it; see weir help backup prune. Without a policy, nothing is deleted.\n"
+	  "In every backup command, DIR may also be s3://BUCKET/PREFIX or file:///PATH.",
 	  "weir backup create /backup/weir\nweir backup create /backup/weir orders --keep 30",
 	  .json = "BackupTopicList[topic:str partitions:int bytes:int copied_bytes:int "
 		  "generation:int atomic:bool note:str?]",
 	  .complete = COMPLETE_FILES,
 	  .sight = VISIBILITY_ALL | VISIBILITY_QUOTAS | VISIBILITY_PLANS, .run = cmd_backup_create,
-	  .flags = { FLAGS_KEEP, { "full", 0, NULL, "copy all records again" } } },
+	  .flags = { FLAGS_KEEP, { "full", 0, NULL, "copy all records again" }, FLAG_STORE } },
 	{ "backup prune", "DIR", 1, 1, "delete old generations of a backup; needs no server",
 	  "Deletes the generations that no rule keeps. DIR stores the rules for later runs of\n"
 	  "create and prune. A flag changes only its own rule; 0 turns off a daily, weekly or\n"
@@ -91,7 +93,7 @@ const struct cmd backup_commands[] = {
 	  "weir backup prune /backup/weir --keep-daily 7 --keep-monthly 12 --dry-run",
 	  .json = "BackupPruneList[generation:int time:str result:str rules:str?]",
 	  .complete = COMPLETE_FILES, .run = cmd_backup_prune,
-	  .flags = { FLAGS_KEEP, FLAG_DRY_RUN } },
+	  .flags = { FLAGS_KEEP, FLAG_STORE, FLAG_DRY_RUN } },
 	{ "backup verify", "DIR", 1, 1, "check every file of a backup; needs no server",
 	  "Exit code 1 if a file is corrupt or missing. With --all, the JSON has the problems of\n"
 	  "all generations and the totals of the newest.",
@@ -100,7 +102,7 @@ const struct cmd backup_commands[] = {
 		  "bytes:int records:int problems:[{file:str problem:str}] "
 		  "generations:[{generation:int intact:bool}]}",
 	  .complete = COMPLETE_FILES, .run = cmd_backup_verify,
-	  .flags = { FLAG_GENERATION, { "all", 0, NULL, "check every generation" } } },
+	  .flags = { FLAG_GENERATION, { "all", 0, NULL, "check every generation" }, FLAG_STORE } },
 	{ "backup restore", "DIR [TOPIC...]", 1, CLI_ARGS_MAX, "restore a backup into a cluster",
 	  "Records keep their offsets and timestamps. An existing topic is never written to\n"
 	  "(exit code 6). ACLs and quotas are restored only if no topic is named. Run an\n"
@@ -122,6 +124,7 @@ const struct cmd backup_commands[] = {
 		     { "no-offsets", 0, NULL, "do not restore committed offsets" },
 		     { "no-acls", 0, NULL, "do not restore ACLs" },
 		     { "force", 0, NULL, "restore ACLs even if they lock out every administrator" },
+		     FLAG_STORE,
 		     FLAG_DRY_RUN } },
 	{ 0 },
 };

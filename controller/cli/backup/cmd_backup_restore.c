@@ -602,6 +602,8 @@ static int run_restore(struct restore_run *r)
 	    (code = check_targets(r)) || (code = plan_targets(r)) || (code = create_topics(r)))
 		return code;
 	rewind_offsets(r);
+	if ((code = backup_dir_check_store(&r->dir)))
+		return code;
 	if (cli_switch(r->cli, "dry-run")) {
 		for (size_t i = 0; i < r->n_targets; i++)
 			(void)final_configs(r, &r->targets[i], NULL); /* for its notes */

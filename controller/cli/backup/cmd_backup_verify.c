@@ -75,7 +75,7 @@ static void verify_file(struct verify_run *r, struct checked_generation *g, cons
 
 	r->records = continues ? file->records : 0;
 	r->scan.progress.total -= cursor.at;
-	if ((problem = backup_scan_file(&r->scan, path, f, &cursor))) {
+	if ((problem = backup_scan_file(&r->dir, &r->scan, path, f, &cursor))) {
 		add_problem(r, g, file, problem);
 	} else {
 		file->intact = cursor;
@@ -189,6 +189,7 @@ static int verify_directory(struct verify_run *r, const Weir__BackupManifest *m)
 {
 	struct cli *cli = r->dir.cli;
 	const struct checked_generation *last;
+	int code;
 
 	backup_progress_begin(&r->scan.progress, cli, "verified");
 	for (int i = 0; cli_switch(cli, "all") && i < r->dir.n_earlier; i++)
@@ -196,6 +197,8 @@ static int verify_directory(struct verify_run *r, const Weir__BackupManifest *m)
 			verify_earlier(r, r->dir.earlier[i]);
 	last = verify_generation(r, m);
 	backup_progress_end(&r->scan.progress);
+	if ((code = backup_dir_check_store(&r->dir)))
+		return code;
 	if (cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL)
 		print_json(r, last);
 	else
@@ -206,8 +209,8 @@ static int verify_directory(struct verify_run *r, const Weir__BackupManifest *m)
 		return cli_fail(
 			cli, CLI_FAILED,
 			"damaged or missing files: %zu. The newest generation is intact; to "
-			"give up a damaged one, remove its file %s/manifest.N",
-			r->n_damaged, r->dir.path);
+			"give up a damaged one, remove its file %s/%s",
+			r->n_damaged, r->dir.path, r->dir.store ? "manifests/N.*" : "manifest.N");
 	return cli_fail(cli, CLI_FAILED,
 			"damaged or missing files: %zu. While the cluster has the records: weir "
 			"backup create %s --full",
