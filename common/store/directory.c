@@ -230,9 +230,11 @@ static enum err visit_entries(const struct operation *op, DIR *folder, store_vis
 
 	for (errno = 0; (entry = readdir(folder)); errno = 0) {
 		const char *name = entry->d_name;
+		bool is_partial = str_has_suffix(str_of(name), STR(PARTIAL));
+		struct store_entry found;
 
 		if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
-		    str_has_suffix(str_of(name), STR(PARTIAL)))
+		    (is_partial && !op->store->base.lists_unfinished))
 			continue;
 		if (fstatat(dirfd(folder), name, &st, 0)) {
 			if (errno == ENOENT)
@@ -241,8 +243,11 @@ static enum err visit_entries(const struct operation *op, DIR *folder, store_vis
 		}
 		(void)snprintf(key, sizeof(key), "%s%s%s", op->key, name,
 			       S_ISDIR(st.st_mode) ? "/" : "");
-		if ((e = visit(arg, &(struct store_entry){ str_of(key),
-							   S_ISDIR(st.st_mode) ? 0 : st.st_size })))
+		found = (struct store_entry){ str_of(key), S_ISDIR(st.st_mode) ? 0 : st.st_size };
+		if (is_partial && S_ISDIR(st.st_mode))
+			found = (struct store_entry){ { key, found.key.n - strlen(PARTIAL "/") },
+						      -1 };
+		if ((e = visit(arg, &found)))
 			return e;
 	}
 	return explain_errno(op, errno);

@@ -1,5 +1,5 @@
 /* backup_manifest_fuzz.c - arbitrary bytes as a manifest, as they are and behind a right checksum:
- * an accepted one is safe to build paths from, and survives packing. */
+ * an accepted one is safe to build paths from, and survives packing.  The same bytes as a catalog. */
 #include "common/base/arena_pb.h"
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
@@ -29,6 +29,7 @@ static void check_manifest(struct arena *mem, struct str bytes)
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 {
+	Weir__BackupCatalog *catalog;
 	struct arena mem;
 	uint8_t *sealed;
 
@@ -40,6 +41,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 	if (n > 0)
 		memcpy(sealed + 12, bytes, n);
 	check_manifest(&mem, (struct str){ (const char *)sealed, 12 + n });
+	memcpy(sealed, "WEIRCAT1", 8);
+	if (!backup_catalog_parse(&mem, (struct str){ (const char *)sealed, 12 + n }, &catalog))
+		ASSERT(catalog->generations[catalog->n_generations - 1]->number >=
+		       (int64_t)catalog->n_generations);
 	arena_fini(&mem);
 	return 0;
 }

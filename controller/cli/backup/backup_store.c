@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 
 #define COMMITS "commits/"
 #define MANIFESTS "manifests/"
@@ -164,7 +165,10 @@ static void list_folder(struct backup_store *s, const char *folder, store_visit_
 
 static enum err visit_object(void *arg, const struct store_entry *e)
 {
-	note_object(arg, e->key, e->bytes);
+	struct backup_store *s = arg;
+
+	if (e->bytes >= 0 || !strmap_find(&s->objects, e->key))
+		note_object(s, e->key, i64_max(e->bytes, 0));
 	return ERR_OK;
 }
 
@@ -203,7 +207,7 @@ static enum err visit_commit(void *arg, const struct store_entry *e)
 	struct str name = e->key;
 	int32_t commit;
 
-	if (str_skip_prefix(&name, STR(COMMITS)) && !parse_i32(name, &commit))
+	if (e->bytes >= 0 && str_skip_prefix(&name, STR(COMMITS)) && !parse_i32(name, &commit))
 		s->commit = i64_max(s->commit, commit);
 	return ERR_OK;
 }
@@ -281,6 +285,8 @@ int backup_store_open(struct backup_dir *d, bool to_write)
 	if ((code = store_client_open(d->cli, d->path, cli_flag(d->cli, "store-config"),
 				      &s->store)))
 		return code;
+	s->store->lists_unfinished = true;
+	umask(077); /* as in a plain directory, only the owner may read the records */
 	if (str_has_suffix(str_of(d->path), STR("/")))
 		d->path = cli_z(d->cli, (struct str){ d->path, strlen(d->path) - 1 });
 	list_folder(s, "", visit_root);

@@ -78,3 +78,24 @@ TEST(an_inconsistent_manifest_is_refused_despite_its_checksum)
 		arena_fini(&s.mem);
 	}
 }
+
+TEST(a_catalog_needs_ascending_generations_and_all_its_bytes)
+{
+	Weir__BackupGeneration first = WEIR__BACKUP_GENERATION__INIT, second = first;
+	Weir__BackupCatalog catalog = WEIR__BACKUP_CATALOG__INIT, *parsed = NULL;
+	struct arena mem;
+	struct str bytes;
+
+	arena_init(&mem, 1 << 20);
+	EXPECT(backup_catalog_parse(&mem, backup_catalog_pack(&mem, &catalog), &parsed));
+	catalog.generations = (Weir__BackupGeneration *[]){ &first, &second };
+	catalog.n_generations = 2;
+	first.number = second.number = 3;
+	EXPECT(backup_catalog_parse(&mem, backup_catalog_pack(&mem, &catalog), &parsed));
+	second.number = 7;
+	bytes = backup_catalog_pack(&mem, &catalog);
+	EXPECT(!backup_catalog_parse(&mem, bytes, &parsed) && parsed->generations[1]->number == 7);
+	while (bytes.n-- > 0)
+		EXPECT(backup_catalog_parse(&mem, bytes, &parsed));
+	arena_fini(&mem);
+}
