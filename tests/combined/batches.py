@@ -45,17 +45,21 @@ def decode_batches(response):
 
 def list_offset(site, topic, timestamp):
     topics = [{"name": topic, "partitions": [{"timestamp": timestamp}]}]
-    got = site.call_leader(topic, "ListOffsets", 5, replica_id=-1, topics=topics)["topics"][0]["partitions"][0]
+    got = site.call_leader(topic, "ListOffsets", 9, replica_id=-1, topics=topics)["topics"][0]["partitions"][0]
     check_response(got, "ListOffsets")
     return got["offset"]
+
+
+def send_fetch(site, topic, offset, read_committed):
+    topics = [{"topic": topic, "partitions": [{"fetch_offset": offset, "partition_max_bytes": 1 << 20}]}]
+    return site.call_leader(topic, "Fetch", 12, isolation_level=read_committed, topics=topics)["responses"][0]["partitions"][0]
 
 
 def fetch(site, topic, offset, read_committed):
     """Returns the batches from the offset on, and the offset at which this isolation level ends."""
     batches = []
     while True:
-        topics = [{"topic": topic, "partitions": [{"fetch_offset": offset, "partition_max_bytes": 1 << 20}]}]
-        got = site.call_leader(topic, "Fetch", 12, isolation_level=read_committed, topics=topics)["responses"][0]["partitions"][0]
+        got = send_fetch(site, topic, offset, read_committed)
         check_response(got, "Fetch")
         end = got["last_stable_offset" if read_committed else "high_watermark"]
         more = list(decode_batches(got))

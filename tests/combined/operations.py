@@ -4,21 +4,24 @@ A step is an operation's name and arguments, as words.  `choices(world)` lists t
 `run(world, *arguments)` runs the commands, and tells the model what they announced.
 """
 import collections
+import functools
 import random
 
 import ops_backup as backup
 import ops_clients as clients
 import ops_mirror as mirror
 import ops_nodes as nodes
+import ops_tier as tier
 import ops_topics as topics
 from ops_mirror import Mirror, require
 from world import World
 
 Operation = collections.namedtuple("Operation", "name families weight choices run")
+STARTS = [(n, flush, *more) for n in (1, 3) for flush in ("none", "fsync") for more in ((), ("tiered",))]
 
 # An operation whose precondition is rarely met has a high weight.
 OPERATIONS = {row[0]: Operation(*row) for row in (
-    ("start", "", 0, lambda w: [] if w.sites else [(n, flush) for n in (1, 3) for flush in ("none", "fsync")], World.start),
+    ("start", "", 0, lambda w: [] if w.sites else STARTS, World.start),
     ("produce", "clients", 3, clients.find_writable_sites, clients.produce),
     ("transact", "clients", 2, clients.find_transaction_sites, clients.write_in_transaction),
     ("commit", "clients", 1, clients.find_open_transactions, clients.commit),
@@ -60,8 +63,13 @@ OPERATIONS = {row[0]: Operation(*row) for row in (
     ("mirror-undo", "mirror", 1, require("active", condition=Mirror.is_intact), mirror.undo_reversal),
     ("mirror-rejoin", "mirror", 6, require("switched", condition=Mirror.is_intact), mirror.reverse_mirror),
     ("mirror-delete", "mirror", 1, require("switched"), mirror.delete_mirror),
+    ("offload", "tier", 1, lambda w: [()] if tier.find_topics_in(w, "copying") else [], tier.offload),
+    ("store-outage", "tier", 4, tier.find_outages, tier.run_without_store),
+    ("tier-stop", "tier", 2, lambda w: tier.find_topics_in(w, "copying"), functools.partial(tier.set_state, state="stopped")),
+    ("tier-off", "tier", 2, tier.find_switches_off, tier.switch_off),
+    ("tier-on", "tier", 8, lambda w: tier.find_topics_in(w, "stopped", "off"), functools.partial(tier.set_state, state="copying")),
 )}
-FAMILIES = sorted({family for op in OPERATIONS.values() for family in op.families.split()} - {"clients"})
+FAMILIES = sorted({family for op in OPERATIONS.values() for family in op.families.split()} - {"clients", "tier"})
 LENGTH = 15    # operations of a sequence, without the clients' steps
 
 
@@ -75,18 +83,20 @@ def draw_steps(world, seed):
     rng = random.Random(seed)
     families = set(rng.sample(FAMILIES, rng.choice((2, 3, 3, 4))))
     families |= {family for family in ("mirror", "trims") if rng.random() < 0.2}
-    weights = {name: op.weight * rng.choice((1, 2)) for name, op in OPERATIONS.items()}
+    is_tiered = seed % 4 == 0
+    weights = {name: op.weight * rng.choice((1, 2)) for name, op in OPERATIONS.items() if is_tiered or op.families != "tier"}
 
     def draw(wanted):
         names = [name for name, op in OPERATIONS.items() if wanted & set(op.families.split()) and op.choices(world)]
         if names:
             name, = rng.choices(names, [weights[name] for name in names])
             yield rng.choice(list(list_steps(world, name)))
-    yield rng.choice(list(list_steps(world, "start")))
+    yield rng.choice([step for step in list_steps(world, "start") if ("tiered" in step) == is_tiered])
     for _ in range(LENGTH):
         for _ in range(rng.randint(1, 5)):
             yield from draw({"clients"})
-        yield from draw(families)
+        yield from list_steps(world, "offload")
+        yield from draw(families | {"tier"})
     # Everything comes back, so that no loss hides behind a partition that is offline.
     for name in ("revive", "disk-in", "undelete", "mirror-resume", "produce", "transact", "commit", "consume"):
         yield from list_steps(world, name)

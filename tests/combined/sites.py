@@ -7,7 +7,7 @@ import re
 import shlex
 from pathlib import Path
 
-from lib import mirror
+from lib import mirror, tier
 from lib.cluster import NEVER_FENCED, Cluster, Failed
 from lib.msg import Line
 from lib.share_consumer import SHARE_CONF
@@ -22,6 +22,7 @@ CONF = {**mirror.CONF, **SHARE_CONF, "num.network.threads": 1, "num.io.threads":
         "log.journal.bytes": 1 << 18, "log.index.size.max.bytes": 1 << 16}
 FACTORS = ("offsets.topic.replication.factor", "transaction.state.log.replication.factor",
            "share.coordinator.state.topic.replication.factor")
+TIERED_TOPIC = {"remote.storage.enable": "true", "local.retention.ms": 1, "remote.copy.interval.ms": 50}
 
 Partition = collections.namedtuple("Partition", "topic_id leader epoch replicas isr")
 
@@ -31,8 +32,11 @@ class Refused(Exception):
 
 
 class Site(Cluster):
-    def __init__(self, name, coordinators, transcript):
+    def __init__(self, name, coordinators, transcript, store_dir):
         super().__init__(len(BROKERS), CONF | dict.fromkeys(FACTORS, coordinators), NEVER_FENCED | {"min.insync.replicas": 1})
+        self.store_dir = store_dir
+        if store_dir:
+            self.conf = tier.FAST | self.conf | {"remote.storage.url": f"file://{store_dir}"}
         self.name, self.transcript = name, transcript
         self.logs, self.deleted = {}, {}    # the model's logs, by topic name
         self.generations, self.n_kept = {}, None    # the backup's logs by generation, and its policy

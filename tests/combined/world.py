@@ -2,6 +2,7 @@
 import base64
 import concurrent.futures
 import contextlib
+import tempfile
 import time
 
 from batches import read_view
@@ -9,7 +10,7 @@ from clients import GroupConsumer, IdempotentProducer, ShareGroupConsumer, Simpl
 from lib import mirror
 from lib.cluster import Failed
 from model import Log, Pending, Violation
-from sites import BROKERS, INTERNAL, Site
+from sites import BROKERS, INTERNAL, TIERED_TOPIC, Site
 
 
 class World(contextlib.ExitStack):
@@ -19,11 +20,12 @@ class World(contextlib.ExitStack):
         self.transcript, self.outcomes = [], {}
         self.sites, self.mirror, self.noted_time = [], None, None
 
-    def start(self, coordinators, flush):
+    def start(self, coordinators, flush, tiered=None):
         """With one coordinator, groups and transactions are unavailable while broker 1 is stopped."""
         self.flush = flush
         for name in ("east", "west"):
-            site = self.enter_context(Site(name, coordinators, self.transcript))
+            store_dir = tiered and self.enter_context(tempfile.TemporaryDirectory(prefix="weir-store-"))
+            site = self.enter_context(Site(name, coordinators, self.transcript, store_dir))
             self.sites.append(site)
             self.callback(site.close_connections)
             self.transcript.append(f"weir local up --dir {site.dir}    # with the options of tests/combined/sites.py")
@@ -43,7 +45,8 @@ class World(contextlib.ExitStack):
         self.create_topic(self.sites[0], "b", "3")
 
     def create_topic(self, site, topic, replicas):
-        site.run("topics", "create", topic, "--replicas", replicas, "-c", f"flush.ack={self.flush}")
+        configs = {"flush.ack": self.flush} | (TIERED_TOPIC if site.store_dir else {})
+        site.run("topics", "create", topic, "--replicas", replicas, *(word for k, v in configs.items() for word in ("-c", f"{k}={v}")))
         site.logs[topic] = Log()
 
     def make_values(self, count, outcome):
