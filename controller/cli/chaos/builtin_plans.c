@@ -86,6 +86,15 @@ const struct builtin_plan builtin_plans[] = {
 	  "  partition@leader, isolate@leader, reset@leader\n"
 	  "fault.duration=500ms..3s\n"
 	  "quiet.duration=500ms..1500ms\n" },
+	{ "tiered",
+	  "description=tiered topics while the store and the nodes fail\n"
+	  "tiered=true\n"
+	  "brokers=4\n"
+	  "workloads=idempotent, transactions, groups, compaction, deletion, reassignment\n"
+	  "overtime=10m\n"
+	  "faults=store-outage, kill@leader, kill@controller, stop@leader, pause@leader, \\\n"
+	  "  isolate@leader\n"
+	  "fault.duration=1s..5s\n" },
 	{ "health", "description=faults that last long enough to test weir cluster health\n"
 		    "duration=2m\n"
 		    "overtime=10m\n"

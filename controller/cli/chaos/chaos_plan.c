@@ -131,6 +131,11 @@ static bool parse_description(struct parser *p, void *field)
 	return true;
 }
 
+static bool parse_switch(struct parser *p, void *field)
+{
+	return !parse_bool(p->at.value, field) || reject(p, "write true or false");
+}
+
 static bool parse_acks(struct parser *p, void *field)
 {
 	struct str value = p->at.value;
@@ -235,6 +240,7 @@ static const struct plan_key {
 	{ "acks", FIELD(acks), .parse = parse_acks },
 	{ "partitions", FIELD(partitions), .min = 1, .max = 64 },
 	{ "replication.factor", FIELD(replication_factor), .min = 1, .max = 9 },
+	{ "tiered", FIELD(is_tiered), .parse = parse_switch },
 	{ "faults", FIELD(faults), .parse = defer_faults },
 	{ "targets", FIELD(targets), .parse = parse_targets },
 	{ "fault.duration", FIELD(fault_duration), .parse = parse_range },
@@ -320,7 +326,7 @@ static bool add_node_option(struct parser *p, struct str name)
 const struct fault_type *chaos_get_fault_type(int i)
 {
 	const struct fault_type *const families[] = { process_faults, network_faults, disk_faults,
-						      clock_faults };
+						      clock_faults, store_faults };
 
 	for (size_t f = 0; f < ARRAY_LEN(families); f++)
 		for (const struct fault_type *type = families[f]; type->name; type++)
@@ -405,6 +411,8 @@ static bool parse_fault(struct parser *p, struct str word, struct plan_fault *ou
 	out->name = out->hook ? out->hook->name : out->type->name;
 	if (!str_null(word) && !parse_target(p, word, &out->target))
 		return false;
+	if (out->type && out->type->needs & FAULT_NEEDS_STORE && !p->plan->is_tiered)
+		return reject(p, "%s needs tiered topics; add a line: tiered=true", out->name);
 	if (out->type && out->type->is_for_brokers_only && out->target == TARGET_CONTROLLER)
 		return reject(p, "%s is a fault of brokers; its target cannot be the controller",
 			      out->name);
@@ -431,6 +439,9 @@ static bool check_plan(struct parser *p)
 	p->at = (struct property){ 0 };
 	if (plan->n_controllers % 2 == 0)
 		return reject(p, "controllers must be 1, 3 or 5");
+	if (plan->is_tiered && !(plan->workloads & (WORKLOAD_IDEMPOTENT | WORKLOAD_TRANSACTIONS |
+						    WORKLOAD_GROUPS | WORKLOAD_QUEUE)))
+		return reject(p, "compacted topics cannot be tiered; add the workload idempotent");
 	if (plan->acks == 1 && (plan->workloads & WORKLOAD_TRANSACTIONS))
 		return reject(p,
 			      "transactions need acks=all; with acks=1 set workloads=idempotent");

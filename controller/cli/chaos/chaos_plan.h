@@ -41,7 +41,7 @@ struct chaos_plan {
 	const char *node_options[PLAN_LIST_MAX + 1]; /* "name=value"; ends with NULL */
 
 	uint32_t workloads; /* enum workload_kind */
-	bool reassigns;
+	bool reassigns, is_tiered;
 	int32_t rate, acks, partitions;
 	int32_t replication_factor; /* 0: 3, or the number of brokers if that is lower */
 	const char *topic_configs[PLAN_LIST_MAX + 1];

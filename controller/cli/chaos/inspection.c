@@ -1,6 +1,7 @@
 /* inspection.c - see inspection.h. */
 #include "controller/cli/chaos/inspection.h"
 
+#include "common/meta/remote_log.h"
 #include "controller/cli/chaos/testbed/testbed.h"
 #include "controller/cli/chaos/workload/workload.h"
 #include "controller/cli/local/local_view.h"
@@ -60,9 +61,12 @@ void inspection_scan_logs(struct chaos_run *run)
 
 /* ---- replicas -------------------------------------------------------------------------------- */
 
-static enum history_outcome compare_files(struct local *local, const struct partition_offsets *p,
-					  struct text *why)
+/* Tiered replicas begin at different offsets, but each must reach back to the end of the store's
+ * records. */
+static enum history_outcome compare_files(struct local *local, const struct image *image,
+					  const struct partition_offsets *p, struct text *why)
 {
+	const struct remote_log *remote = remote_log_find(image, p->topic->id, p->number);
 	const struct image_ids *replicas = &image_partition(p->topic, p->number)->replicas;
 	const char *name = arena_printf(&local->cli->mem, "%.*s-%d", (int)p->topic->name.n,
 					p->topic->name.at, p->number)
@@ -84,6 +88,10 @@ static enum history_outcome compare_files(struct local *local, const struct part
 	else if (result.to < p->at.hw)
 		text_printf(why, "the files end at offset %lld, below the high watermark %lld",
 			    (long long)result.to, (long long)p->at.hw);
+	else if (remote && remote->is_open && result.from > remote->end)
+		text_printf(why,
+			    "a replica of %s begins at offset %lld, but the store ends at %lld",
+			    name, (long long)result.from, (long long)remote->end);
 	return why->n ? HISTORY_FAILED : HISTORY_OK;
 }
 
@@ -98,7 +106,7 @@ static enum history_outcome compare_partition(struct local *local, const char *t
 	if (view.image)
 		offsets_load(local->cli, &view, &topic, 1, &offsets);
 	if (partition < offsets.n)
-		outcome = compare_files(local, &offsets.v[partition], why);
+		outcome = compare_files(local, view.image, &offsets.v[partition], why);
 	else
 		text_printf(why, "no controller described the partition");
 	image_put(view.image);

@@ -386,6 +386,40 @@ enum history_outcome probe_compare_replicas(struct probe *p, const char *topic, 
 	return outcome;
 }
 
+static int64_t fetch_local_start(struct probe *p, const struct metadata_response_broker *b,
+				 const struct partition_query *query)
+{
+	struct addr at = { cli_z(p->cli, b->host), b->port };
+	struct list_offsets_response out;
+
+	if (!send_request(p, &at,
+			  requests_build_list_offsets(&p->cli->mem, query, 1, UP_TO_LOG_END, &out),
+			  NULL) ||
+	    out.n_topics < 1 || out.topics->n_partitions < 1 || out.topics->partitions->error_code)
+		return -1;
+	return out.topics->partitions->offset;
+}
+
+int64_t probe_get_local_start(struct probe *p, const char *topic, int32_t partition)
+{
+	struct partition_query query = { str_of(topic), partition, LIST_EARLIEST_LOCAL,
+					 .leader_epoch = -1 };
+	struct arena_mark mark = arena_mark(&p->cli->mem);
+	struct cluster_state s;
+	const struct metadata_response_partition *part = fetch_partition(p, topic, partition, &s);
+	int32_t n_left = part ? part->n_replica_nodes : 0;
+	int64_t start = n_left > 0 ? INT64_MAX : -1;
+
+	for (int32_t i = 0; n_left > 0 && i < s.metadata.n_brokers; i++) {
+		if (!has_replica(part, s.metadata.brokers[i].node_id))
+			continue;
+		start = i64_min(start, fetch_local_start(p, &s.metadata.brokers[i], &query));
+		n_left--;
+	}
+	arena_release(&p->cli->mem, mark);
+	return n_left > 0 ? -1 : start;
+}
+
 /* ---- reassignment ---------------------------------------------------------------------------- */
 
 static int32_t *shuffle_brokers(struct cli *cli, const struct metadata_response *m,

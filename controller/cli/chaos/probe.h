@@ -46,5 +46,7 @@ must_check bool probe_describe_partition(struct probe *, const char *topic, int3
  * Replicas are compacted independently, so the topic must not be a compacted one. */
 enum history_outcome probe_compare_replicas(struct probe *, const char *topic, int32_t partition,
 					    struct text *why);
+/* The lowest offset that any replica has on its disk; -1: a replica does not say. */
+int64_t probe_get_local_start(struct probe *, const char *topic, int32_t partition);
 /* Begins to move a partition of the workload to random brokers. */
 must_check bool probe_reassign_partition(struct probe *, uint64_t seed, struct text *why);

@@ -231,6 +231,8 @@ static const char *describe_target(struct chaos_run *run, const struct active_fa
 	const struct probe_target *t = &f->target;
 	struct text line;
 
+	if (f->step->fault->type && f->step->fault->type->needs & FAULT_NEEDS_STORE)
+		return "all brokers";
 	text_init(&line, arena_must(&run->cli->mem, RUN_TEXT_BYTES), RUN_TEXT_BYTES);
 	text_printf(&line, "%s %d", t->is_broker ? "broker" : "controller",
 		    node ? node->id : t->id);
@@ -423,6 +425,7 @@ static int start_testbed(struct chaos_run *run)
 	struct testbed_conf conf = { .dir = get_path(run, "cluster"),
 				     .n_brokers = plan->n_brokers,
 				     .n_controllers = plan->n_controllers,
+				     .needs = plan->is_tiered ? FAULT_NEEDS_STORE : 0,
 				     .options = options,
 				     .avoids_namespaces = run->avoids_namespaces };
 
@@ -501,7 +504,7 @@ static int start_workload(struct chaos_run *run, uint32_t kinds)
 	struct probe *probe = &run->probe;
 	struct workload_conf conf = { .bootstrap = run->bed ? probe->bootstrap : NULL,
 				      .history_path = run->history_path,
-				      .kinds = kinds,
+				      .kinds = kinds | (plan->is_tiered ? WORKLOAD_TIERING : 0),
 				      .seed = run->seed,
 				      .acks = plan->acks,
 				      .rate = plan->rate,
@@ -602,6 +605,35 @@ static void finish_sampling(struct chaos_run *run)
 	health_sampler_stop(run);
 }
 
+/* The producers still run, so segments close and leave the disks even in a short run. */
+static void record_local_starts(struct chaos_run *run)
+{
+	int64_t deadline_ms = cli_now_ms() + run->plan->recovery_timeout_ms;
+
+	for (int32_t i = 0; i < run->probe.n_topics * run->plan->partitions; i++) {
+		struct history_event event = { .kind = HISTORY_LOCAL_START,
+					       .topic = i / run->plan->partitions,
+					       .partition = i % run->plan->partitions };
+		const char *topic = run->probe.topics[event.topic];
+
+		if (!workload_is_tiered(run->workload, event.topic))
+			continue;
+		run->phase = "waiting for records to leave the disks";
+		while ((event.offset =
+				probe_get_local_start(&run->probe, topic, event.partition)) <= 0 &&
+		       cli_now_ms() < deadline_ms && !must_stop(run))
+			run_tick(run, PROBE_PAUSE_MS);
+		if (event.offset > 0)
+			run_record(run, event);
+		else if (!must_stop(run))
+			run_record_info(run, "incomplete",
+					arena_printf(&run->cli->mem,
+						     "no record of %s-%d was only in the store",
+						     topic, event.partition)
+						.at);
+	}
+}
+
 static void finish_workload(struct chaos_run *run)
 {
 	bool had_problem = run->has_problem;
@@ -622,6 +654,7 @@ static void finish_workload(struct chaos_run *run)
 	if (run->stall && !run->has_problem)
 		run_record_info(run, "incomplete",
 				arena_printf(&run->cli->mem, "at the end, %s", run->stall).at);
+	record_local_starts(run);
 	finish_sampling(run);
 	run_print(run, "reading all records back");
 	if (workload_finish(run->workload, FINAL_READ_MS + run->progress.n_acknowledged / 10))

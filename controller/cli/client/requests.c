@@ -6,7 +6,6 @@
 
 enum { METADATA_VERSION = 10, OFFSET_FETCH_VERSION = 7, CONFIGS_VERSION = 4, LOG_DIRS_VERSION = 4 };
 enum { LIST_OFFSETS_VERSION = 5, FETCH_BY_NAME_VERSION = 12, FETCH_BY_ID_VERSION = 13 };
-enum { LIST_EARLIEST_LOCAL = -4, LIST_LATEST_TIERED = -5, LIST_EARLIEST_PENDING_UPLOAD = -6 };
 enum { CONSUMER_ID = -1, DEBUGGING_CONSUMER_ID = -2 };
 
 struct kafka_call requests_make_call(enum api_key key, int version, const void *in, void *out)

@@ -32,6 +32,7 @@ struct partition_query {
 	struct uuid topic_id; /* if set, Fetch sends it instead of the name (version 13) */
 };
 enum { LIST_LATEST = -1, LIST_EARLIEST = -2, LIST_MAX_TIMESTAMP = -3 };
+enum { LIST_EARLIEST_LOCAL = -4, LIST_LATEST_TIERED = -5, LIST_EARLIEST_PENDING_UPLOAD = -6 };
 enum read_limit {
 	UP_TO_HIGH_WATERMARK,
 	UP_TO_LAST_STABLE,

@@ -253,6 +253,7 @@ static const char *add_topic(struct checker *c, const struct history_event *e)
 	t->n_partitions = e->partition;
 	t->is_compacted = e->flags & HISTORY_COMPACTED;
 	c->has_compaction |= t->is_compacted;
+	c->result.has_tiering |= (e->flags & HISTORY_TIERED) != 0;
 	return NULL;
 }
 
@@ -557,6 +558,7 @@ bool checker_add_event(struct history_reader *reader, const struct history_event
 	case HISTORY_HEALTH:
 	case HISTORY_ALIVE:
 	case HISTORY_CALM: check_health_add_sample(c, e, line); break;
+	case HISTORY_LOCAL_START: get_partition(c, e)->local_start = e->offset; break;
 	case HISTORY_END: c->has_end = true; break;
 	}
 	if (refusal)
@@ -596,6 +598,16 @@ static const char *find_unread_partition(struct checker *c)
 	return NULL;
 }
 
+static void count_reads_from_store(struct checker *c)
+{
+	MAP_FOR (slot, &c->records) {
+		const struct check_record *r = slot->value;
+
+		c->result.n_read_from_store +=
+			r->flags & RECORD_READ_FINAL && r->read_offset < r->partition->local_start;
+	}
+}
+
 static const char *find_incompleteness(struct checker *c, bool is_cut)
 {
 	const struct run_info *given = strmap_find(&c->infos, STR("incomplete"));
@@ -610,6 +622,8 @@ static const char *find_incompleteness(struct checker *c, bool is_cut)
 		return "no record was acknowledged";
 	if (!c->n_lasting)
 		return "all acknowledged records were in topics that were deleted";
+	if (c->result.has_tiering && !c->result.n_read_from_store)
+		return "no record was read from the store";
 	return find_unread_partition(c);
 }
 
@@ -678,6 +692,8 @@ const struct check_result *checker_finish(struct checker *c, bool is_cut)
 	check_group_offsets(c);
 	check_queues(c, !find_unread_partition(c));
 	check_measure_times(c);
+	if (r->has_tiering)
+		count_reads_from_store(c);
 	r->infos = arena_must(&c->mem, c->info_list.n * sizeof *r->infos);
 	CHECK_LIST_FOR (e, &c->info_list)
 		r->infos[r->n_infos++] = *(struct run_info *)e->item;

@@ -105,7 +105,8 @@ struct check_result {
 	int64_t n_unnoticed;                /* faults */
 	const char *checked[N_ANOMALY_TYPES]; /* the anomalies that this history could show */
 	size_t n_checked;
-	bool has_queue;
+	int64_t n_read_from_store; /* by the final read, at least */
+	bool has_queue, has_tiering;
 	struct queue_counts queue;
 	struct health_counts health;
 	int64_t counts[N_ANOMALY_TYPES];

@@ -40,6 +40,7 @@ struct check_partition {
 	struct map cursors;        /* by client */
 	struct map ledgers;        /* by group */
 	struct check_list steps;   /* struct check_step: what its share group did */
+	int64_t local_start;       /* the final read got the records below it from the store */
 	int64_t final_start, final_lag;
 	int32_t queue_end_line; /* 0: it has no such event */
 	/* What witnesses did. */

@@ -101,11 +101,12 @@ static const struct {
 	[HISTORY_HEALTH] = { "health", HAS(BEGAN) | HAS(OUTCOME) | HAS(NAME), HAS(TEXT) },
 	[HISTORY_ALIVE] = { "alive", 0, 0 },
 	[HISTORY_CALM] = { "calm", HAS(BEGAN) | HAS(OUTCOME), 0 },
+	[HISTORY_LOCAL_START] = { "local-start", HAS(TOPIC) | HAS(PARTITION) | HAS(OFFSET), 0 },
 };
 static const char *const outcomes[] = { "ok", "failed", "unknown" };
-static const char *const flag_names[] = { "compacted",  "idempotent", "read-committed",
-					  "final",      "corrupt",    "tombstone",
-					  "may-repeat", "unnoticed",  "witness" };
+static const char *const flag_names[] = { "compacted", "idempotent", "read-committed", "final",
+					  "corrupt",   "tombstone",  "may-repeat",     "unnoticed",
+					  "witness",   "tiered" };
 static const char hex_digits[] = "0123456789ABCDEF";
 
 int64_t history_now_us(void)

@@ -89,6 +89,9 @@ enum history_kind {
 	 * workloads made progress.  Health had no alarm before the last fault.  outcome OK: it has
 	 * none now. */
 	HISTORY_CALM,
+	/* topic, partition, offset: before the final read began, no replica had the records below
+	 * it on its disk. */
+	HISTORY_LOCAL_START,
 };
 
 /* FAILED only if the operation certainly had no effect. */
@@ -107,6 +110,7 @@ enum history_flag {
 	/* A consumer that no rebalance or transaction holds up: it reads all the time, or commits
 	 * offset 0 again and again.  Its name stays when it is restarted. */
 	HISTORY_WITNESS = 256,
+	HISTORY_TIERED = 512, /* a topic; the final read must get records from the store */
 };
 
 #define HISTORY_ID_MAX 999999 /* of a client, topic, partition, session or fault */

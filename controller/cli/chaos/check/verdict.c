@@ -79,6 +79,8 @@ static void print_counts(struct cli *cli, const struct check_result *r)
 		printf("%-18s ", "queue");
 		report_write_queue_counts(stdout, &r->queue);
 	}
+	if (r->has_tiering)
+		printf("%-18s %" PRId64 " records\n", "read from store", r->n_read_from_store);
 	if (r->n_compared)
 		printf("%-18s equal in %" PRId64 " of %" PRId64 " partitions\n", "replicas",
 		       r->n_compared - r->counts[ANOMALY_REPLICAS_DIFFER], r->n_compared);
@@ -258,6 +260,7 @@ static void print_json(struct cli *cli, const struct check_result *r, const char
 	json_i64(&j, "rolled_back", r->n_rolled_back);
 	json_i64(&j, "unknown", r->n_unknown);
 	json_i64(&j, "read", r->n_read);
+	json_i64(&j, "read_from_store", r->n_read_from_store);
 	json_i64(&j, "lost", r->counts[ANOMALY_LOST]);
 	json_i64(&j, "duplicated", r->counts[ANOMALY_DUPLICATED]);
 	json_i64(&j, "reordered", r->counts[ANOMALY_REORDERED]);

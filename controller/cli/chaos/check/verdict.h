@@ -14,7 +14,7 @@
 	"dead_letters:int}? "                                                                      \
 	"anomalies:[{type:str count:int allowed:bool examples:[str]}] "                            \
 	"health:{samples:int alarms:int unanswered:int alarms_judged:int compared:[str]} "         \
-	"checked:[str] "                                                                           \
+	"checked:[str] read_from_store:int "                                                       \
 	"faults:[{type:str target:str at_ms:int duration_ms:int? outage_ms:num unnoticed:bool}] "  \
 	"fault_types:[{type:str count:int longest_outage_ms:num}] "                                \
 	"skipped_faults:[{type:str count:int reason:str}] "                                      \

@@ -13,6 +13,7 @@ enum fault_need {
 	FAULT_NEEDS_CLOCK = 4,
 	FAULT_NEEDS_DISK_DELAYS = 8,
 	FAULT_NEEDS_NAMES = 16, /* the nodes look up each other's addresses */
+	FAULT_NEEDS_STORE = 32,
 };
 
 /* A local cluster with the namespaces, proxies and file systems that faults need: testbed.h. */
@@ -42,4 +43,5 @@ struct fault_type {
 };
 
 /* Each ends with an empty row. */
-extern const struct fault_type process_faults[], network_faults[], disk_faults[], clock_faults[];
+extern const struct fault_type process_faults[], network_faults[], disk_faults[], clock_faults[],
+	store_faults[];

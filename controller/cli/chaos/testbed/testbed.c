@@ -25,6 +25,9 @@
 
 /* By default a flipped bit would be found within two weeks. */
 #define SCRUB_OPTIONS "log.scrub.interval.ms=2000\nlog.scrub.bytes.per.second=33554432\n"
+/* Records must leave the disks within a short run. */
+#define TIER_OPTIONS                                                                               \
+	"remote.log.manager.task.interval.ms=200\nlog.retention.check.interval.ms=500\n"
 
 static bool are_ports_free(const struct local *l)
 {
@@ -90,6 +93,8 @@ static int append_options(struct local *l, const struct local_node *n,
 		text = replace_addresses_by_names(&l->cli->mem, text);
 	if (!e && n->is_broker && (conf->needs & FAULT_NEEDS_DISKS))
 		text = arena_printf(&l->cli->mem, "%.*s" SCRUB_OPTIONS, (int)text.n, text.at);
+	if (!e && n->is_broker && l->is_tiered)
+		text = arena_printf(&l->cli->mem, "%.*s" TIER_OPTIONS, (int)text.n, text.at);
 	for (; !e && options && *options; options++)
 		text = arena_printf(&l->cli->mem, "%.*s%s\n", (int)text.n, text.at, *options);
 	if (!e)
@@ -200,7 +205,7 @@ static void describe_method(struct testbed *bed, const char *subject, const char
 /* The proxy starts first, or it would inherit the loop devices. */
 static int prepare_faults(struct testbed *bed, uint32_t needs)
 {
-	if (needs)
+	if (needs & ~(uint32_t)FAULT_NEEDS_STORE)
 		testbed_open_preload(bed);
 	if (needs & FAULT_NEEDS_NETWORK) {
 		const char *method = prepare_network(bed);
@@ -274,6 +279,7 @@ int testbed_start(struct cli *cli, const struct testbed_conf *conf, struct testb
 					    .n_brokers = conf->n_brokers,
 					    .n_controllers = conf->n_controllers,
 					    .port_step = PORT_STEP,
+					    .is_tiered = conf->needs & FAULT_NEEDS_STORE,
 					    .prepare_child = prepare_child },
 				 .owner = getpid(),
 				 .description = "processes: signals",

@@ -118,6 +118,7 @@ static int create_topics(struct workload *w)
 		struct workload_topic topic = {
 			.number = n_topics,
 			.is_compacted = i == WORKLOAD_TOPIC_COMPACTED,
+			.is_tiered = workload_tiers_topic(&run->conf, lasting_topics[i].purpose),
 			.has_transactions = lasting_topics[i].kind == WORKLOAD_TRANSACTIONS,
 		};
 		rd_kafka_resp_err_t e;
@@ -247,6 +248,14 @@ bool workload_is_compacted(const struct workload *w, int i)
 	const struct workload_topic *topic = &w->run.topics[WORKLOAD_TOPIC_COMPACTED];
 
 	return topic->name[0] && topic->number == i;
+}
+
+bool workload_is_tiered(const struct workload *w, int i)
+{
+	for (size_t id = 0; id < ARRAY_LEN(lasting_topics); id++)
+		if (w->run.topics[id].is_tiered && w->run.topics[id].number == i)
+			return true;
+	return false;
 }
 
 const char *workload_find_stalled(const struct workload *w, const struct chaos_progress *progress,

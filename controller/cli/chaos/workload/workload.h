@@ -10,6 +10,7 @@ enum workload_kind {
 	WORKLOAD_COMPACTION = 8,
 	WORKLOAD_DELETION = 16, /* a topic is deleted and created again and again */
 	WORKLOAD_QUEUE = 32,    /* a share group with a dead-letter topic */
+	WORKLOAD_TIERING = 64,  /* the others use tiered topics, and one consumer lags */
 };
 
 struct workload_conf {
@@ -36,6 +37,7 @@ bool workload_is_running(struct workload *);
 /* The i-th topic that lasts for the whole run; NULL past the last. */
 const char *workload_get_topic(const struct workload *, int i);
 bool workload_is_compacted(const struct workload *, int i);
+bool workload_is_tiered(const struct workload *, int i);
 /* Describes a workload that has had no success since that time; NULL: all have. */
 struct chaos_progress;
 const char *workload_find_stalled(const struct workload *, const struct chaos_progress *,

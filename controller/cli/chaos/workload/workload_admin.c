@@ -100,6 +100,18 @@ static void set_configs(rd_kafka_NewTopic_t *topic, const char *const *given, bo
 	}
 }
 
+/* Only the newest second of records stays on the disks. */
+static void set_tier_configs(rd_kafka_NewTopic_t *topic, const char *const *given)
+{
+	static const char *const defaults[][2] = { { "remote.storage.enable", "true" },
+						   { "segment.ms", "1000" },
+						   { "local.retention.bytes", "1" } };
+
+	for (size_t i = 0; i < ARRAY_LEN(defaults); i++)
+		if (!has_config(given, defaults[i][0]))
+			rd_kafka_NewTopic_set_config(topic, defaults[i][0], defaults[i][1]);
+}
+
 rd_kafka_resp_err_t workload_create_topic(struct workload_admin *admin,
 					  const struct workload_conf *conf, const char *name,
 					  enum topic_purpose purpose)
@@ -112,6 +124,8 @@ rd_kafka_resp_err_t workload_create_topic(struct workload_admin *admin,
 	if (!topic)
 		return RD_KAFKA_RESP_ERR__INVALID_ARG;
 	set_configs(topic, conf->topic_configs, purpose == TOPIC_COMPACTED);
+	if (workload_tiers_topic(conf, purpose))
+		set_tier_configs(topic, conf->topic_configs);
 	if (purpose == TOPIC_DEAD_LETTERS)
 		rd_kafka_NewTopic_set_config(topic, "errors.deadletterqueue.group.enable", "true");
 	call = begin_call(admin, RD_KAFKA_ADMIN_OP_CREATETOPICS);

@@ -14,6 +14,11 @@ struct workload_admin {
 
 enum topic_purpose { TOPIC_PLAIN, TOPIC_COMPACTED, TOPIC_DEAD_LETTERS };
 
+static inline bool workload_tiers_topic(const struct workload_conf *conf, enum topic_purpose purpose)
+{
+	return conf->kinds & WORKLOAD_TIERING && purpose == TOPIC_PLAIN;
+}
+
 rd_kafka_resp_err_t workload_create_topic(struct workload_admin *, const struct workload_conf *,
 					  const char *name, enum topic_purpose);
 rd_kafka_resp_err_t workload_delete_topic(struct workload_admin *, const char *name);

@@ -7,6 +7,7 @@
 
 #define POLL_MS 100
 #define COMMIT_MS 500
+#define LAG_MS 3000
 #define STALL_MS 8000    /* without progress, after which a read starts again with a new client */
 #define CATCH_UP_MS 5000 /* for a new leader's high watermark to reach what was acknowledged */
 
@@ -179,6 +180,30 @@ void workload_play_consumer(struct workload_task *task)
 			workload_read_record(&client, POLL_MS, 0);
 		workload_close_client(&client);
 	}
+}
+
+/* It pauses until its next records have left the disks, so that faults meet reads from the store. */
+void workload_play_lagging_consumer(struct workload_task *task)
+{
+	rd_kafka_topic_partition_list_t *next = NULL;
+
+	task->is_ready = true;
+	while (!workload_is_stopping(task)) {
+		int64_t until_ms = cli_now_ms() + LAG_MS;
+		struct workload_client client;
+
+		open_consumer(&client, task, task->topic, NULL, 0);
+		next = next ? next : list_partitions(&client, NULL);
+		assign_partitions(&client, next);
+		while (!client.has_failed && !workload_is_stopping(task) && cli_now_ms() < until_ms)
+			workload_read_record(&client, POLL_MS, 0);
+		for (int i = 0; i < next->cnt; i++)
+			next->elems[i].offset = client.has_failed ? 0 : client.positions[i].next;
+		workload_close_client(&client);
+		workload_pause(task, LAG_MS);
+	}
+	if (next)
+		rd_kafka_topic_partition_list_destroy(next);
 }
 
 /* ---- committed offsets ----------------------------------------------------------------------- */

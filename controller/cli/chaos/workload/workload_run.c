@@ -13,10 +13,11 @@
 #define POLL_MS 20
 #define DRAIN_MS 15000 /* at most, for the operations in flight when the run stops */
 #define CLOSE_MS 5000  /* for a task to end after its deadline */
+#define SEED_STRIDE 32 /* fixed, so that a new role changes no seed */
 
 static const struct role {
 	const char *name;
-	uint32_t kind;
+	uint32_t kind; /* it needs all of these */
 	enum workload_topic_id topic;
 	int share; /* of the rate */
 	void (*play)(struct workload_task *);
@@ -54,6 +55,8 @@ static const struct role {
 	{ "deleter", WORKLOAD_DELETION, WORKLOAD_TOPIC_DELETED, 1, workload_play_deleter },
 	{ "committer-1", WORKLOAD_GROUPS, WORKLOAD_TOPIC_GROUP, 0, workload_play_committer },
 	{ "committer-2", WORKLOAD_GROUPS, WORKLOAD_TOPIC_GROUP, 0, workload_play_committer },
+	{ "lagging-consumer", WORKLOAD_IDEMPOTENT | WORKLOAD_TIERING, WORKLOAD_TOPIC_RECORDS, 0,
+	  workload_play_lagging_consumer },
 };
 
 struct child {
@@ -75,12 +78,14 @@ void workload_record_event(struct workload_run *run, struct history_event event)
 
 void workload_record_topic(struct workload_run *run, const struct workload_topic *topic)
 {
-	workload_record_event(run, (struct history_event){
-					   .kind = HISTORY_TOPIC,
-					   .topic = topic->number,
-					   .name = str_of(topic->name),
-					   .partition = run->conf.partitions,
-					   .flags = topic->is_compacted ? HISTORY_COMPACTED : 0 });
+	uint32_t flags = (topic->is_compacted ? HISTORY_COMPACTED : 0) |
+			 (topic->is_tiered ? HISTORY_TIERED : 0);
+
+	workload_record_event(run, (struct history_event){ .kind = HISTORY_TOPIC,
+							   .topic = topic->number,
+							   .name = str_of(topic->name),
+							   .partition = run->conf.partitions,
+							   .flags = flags });
 	if (topic == &run->topics[WORKLOAD_TOPIC_QUEUE])
 		workload_record_event(run,
 				      (struct history_event){ .kind = HISTORY_QUEUE,
@@ -249,8 +254,7 @@ static void start_task(struct child *child, const struct role *role, double rate
 	task->rate = rate;
 	task->credit = 1;
 	task->credit_ms = cli_now_ms();
-	prng_seed(&task->prng,
-		  child->run->conf.seed * ARRAY_LEN(child->tasks) + (uint64_t)child->n_tasks);
+	prng_seed(&task->prng, child->run->conf.seed * SEED_STRIDE + (uint64_t)child->n_tasks);
 	if ((e = pthread_create(&thread, NULL, run_task, task)))
 		exit_child(child, CLI_FAILED, "cannot start a thread: ", strerror(e));
 	pthread_detach(thread);
@@ -270,7 +274,7 @@ static void start_tasks(struct child *child)
 	for (size_t i = 0; i < ARRAY_LEN(roles); i++)
 		n_shares += run->conf.kinds & roles[i].kind ? roles[i].share : 0;
 	for (size_t i = 0; i < ARRAY_LEN(roles); i++)
-		if (run->conf.kinds & roles[i].kind)
+		if ((run->conf.kinds & roles[i].kind) == roles[i].kind)
 			start_task(child, &roles[i],
 				   (double)run->conf.rate * roles[i].share / n_shares);
 }

@@ -31,7 +31,7 @@ enum workload_topic_id {
 struct workload_topic {
 	char name[WORKLOAD_NAME_MAX]; /* empty: the run does not use it, or did not create it */
 	int32_t number;               /* in the history */
-	bool is_compacted, has_transactions;
+	bool is_compacted, is_tiered, has_transactions;
 	int64_t *acknowledged_ends; /* for each partition; under the lock */
 };
 
@@ -151,6 +151,7 @@ void workload_record_commit(struct workload_client *, const rd_kafka_topic_parti
 /* Reads the task's topic from its start to its end. */
 void workload_read_topic(struct workload_task *, int64_t deadline_ms, bool is_final);
 void workload_play_consumer(struct workload_task *);
+void workload_play_lagging_consumer(struct workload_task *);
 void workload_play_committer(struct workload_task *);
 void workload_play_lasting_member(struct workload_task *);
 void workload_play_passing_member(struct workload_task *);
