@@ -39,8 +39,8 @@ typedef enum err store_visit_fn(void *arg, const struct store_entry *);
 
 struct store {
 	const char *url; /* for messages */
-	/* Set by a caller that cleans up after crashes: `list` also gives the keys of puts that have
-	 * not finished and take up space, with bytes -1. */
+	/* Set by a caller that cleans up after crashes: `list` also gives the keys of puts that
+	 * have not finished and take up space, with bytes -1. */
 	bool lists_unfinished;
 	/* ERR_OK: the object is durable, and the store has confirmed its checksum and size.
 	 * ERR_EXISTS: the key has other content, which stays. */

@@ -1,6 +1,7 @@
 /* ctl_tier_config.c - which configs a tiered topic may have. */
 #include "common/base/text.h"
 #include "common/meta/remote_log.h"
+#include "common/meta/restoring.h"
 #include "controller/core/ctl_tier.h"
 
 #define AS_TOTAL (-2) /* local.retention.* follows retention.* */
@@ -99,6 +100,10 @@ struct kerr_why check_tier_configs(struct ctl_result *r, const struct image_topi
 			"Switching remote.storage.enable off deletes the records in the object "
 			"store: confirm it with remote.log.delete.on.disable=true, or keep "
 			"them and stop uploads with remote.log.copy.disable=true.");
+	/* A restore ends by setting the saved retention, and could not finish after a refusal. */
+	if (t && !to->is_compacted &&
+	    restore_is_running(image_topic_config(t, STR(RESTORE_CONFIG))))
+		return fine;
 	before = find_faults(r, &was);
 	for (size_t i = 0; i < ARRAY_LEN(after.v); i++)
 		if (after.v[i] && !before.v[i])

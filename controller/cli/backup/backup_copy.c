@@ -2,6 +2,7 @@
 #include "controller/cli/backup/backup_copy.h"
 
 #include "common/base/uuid_pb.h"
+#include "common/meta/remote_log.h"
 #include "common/wire/batch.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/backup/backup_txns.h"
@@ -288,6 +289,17 @@ static int take_batches(struct backup_copy *c, struct copy_task *t, const uint8_
 			    base_offset, &last);
 }
 
+static struct str explain_error(const struct backup_copy *c, const struct copy_task *t, int error)
+{
+	const struct remote_log *remote =
+		remote_log_find(c->cluster->view.image, t->task.topic_id, t->task.number);
+
+	if (error == KERR_KAFKA_STORAGE_ERROR && remote && remote->is_open &&
+	    t->saved->end_offset - must_compare(t) < remote->end)
+		return STR("the leader cannot read these records from the cluster's object store");
+	return STR("");
+}
+
 static int take_partition(struct backup_copy *c, struct copy_task *t,
 			  const struct fetch_response_partition *r)
 {
@@ -301,7 +313,8 @@ static int take_partition(struct backup_copy *c, struct copy_task *t,
 		return CLI_OK;
 	}
 	if (r->error_code)
-		return backup_task_failed(c->cluster, &t->task, r->error_code, STR(""));
+		return backup_task_failed(c->cluster, &t->task, r->error_code,
+					  explain_error(c, t, r->error_code));
 	if (must_compare(t)) {
 		if (!view_whole(&b, at, end))
 			return CLI_OK;

@@ -14,7 +14,8 @@ struct workload_admin {
 
 enum topic_purpose { TOPIC_PLAIN, TOPIC_COMPACTED, TOPIC_DEAD_LETTERS };
 
-static inline bool workload_tiers_topic(const struct workload_conf *conf, enum topic_purpose purpose)
+static inline bool workload_tiers_topic(const struct workload_conf *conf,
+					enum topic_purpose purpose)
 {
 	return conf->kinds & WORKLOAD_TIERING && purpose == TOPIC_PLAIN;
 }
