@@ -235,6 +235,29 @@ static int64_t saved_number(const Weir__BackupTopic *t, const char *name)
 	return !text || parse_i64(str_trim(str_of(text)), &n) ? -1 : n;
 }
 
+/* Without a store, remote.storage.enable has no effect, so a compacted topic may have it too. */
+static void fit_tiering(struct restore_run *r, struct restore_target *t, struct config_list *list)
+{
+	const char *enable = backup_config_value(list->v, list->n, "remote.storage.enable");
+	const char *policy = saved_config(t->source, "cleanup.policy");
+	const struct image *image = r->cluster.view.image;
+	bool has_store = true;
+
+	if (!enable || !str_same(str_trim(str_of(enable)), STR("true")))
+		return;
+	for (int32_t i = 0; i < image->n_brokers; i++)
+		has_store &= image->brokers[i]->has_store;
+	if (!has_store) {
+		restore_add_note(r, t,
+				 STR("this cluster has no tiered storage, so all records stay on "
+				     "the brokers' disks"));
+	} else if (policy && strstr(policy, "compact")) {
+		set_config(r, list, "remote.storage.enable", "false");
+		restore_add_note(r, t,
+				 STR("it is compacted, so remote.storage.enable is now false"));
+	}
+}
+
 static Weir__CreateTopic *describe_target(struct restore_run *r, struct restore_target *t)
 {
 	Weir__CreateTopic *create = arena_must(&r->cli->mem, sizeof(*create));
@@ -252,6 +275,7 @@ static Weir__CreateTopic *describe_target(struct restore_run *r, struct restore_
 			r, t,
 			arena_printf(&r->cli->mem, "min.insync.replicas is now %d", t->factor));
 	}
+	fit_tiering(r, t, &configs);
 	set_config(r, &configs, RESTORE_CONFIG, mark_of(r, t, RESTORE_RUNNING));
 	weir__create_topic__init(create);
 	create->name = (char *)(uintptr_t)t->name;
