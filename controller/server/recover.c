@@ -13,6 +13,7 @@
 #include "common/base/log.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/remote_log.h"
 #include "common/meta/producer_id_range.h"
 #include "controller/server/mlog/mlog_disk.h"
 #include "controller/server/mlog/quorum_state.h"
@@ -21,7 +22,8 @@
 #define OFFSETS_AHEAD 1000000
 #define EPOCHS_AHEAD 1000
 #define PRODUCERS_AHEAD 1000000
-#define OLD_TIMES 100 /* as far, from a state of any age */
+#define REMOTE_VERSIONS_AHEAD (1 << 24) /* of 32 bits */
+#define OLD_TIMES 100                   /* as far, from a state of any age */
 
 #define NAMES_MAX 4096
 #define COPY_BYTES (1 << 20)
@@ -234,6 +236,18 @@ static enum err vote_alone(struct recover *r)
 	return image_apply(r->image, &m);
 }
 
+/* Readers of the store trust the highest id, so new ones must exceed those of the lost records. */
+static void advance_remote_logs(struct image *im)
+{
+	for (int32_t i = 0; i < meta_rows_n(im->remote_logs); i++) {
+		Weir__RemoteLogRecord m = remote_log_make_record(meta_rows_at(im->remote_logs, i));
+
+		m.version += i64_min(REMOTE_VERSIONS_AHEAD, (UINT32_MAX - m.version) / 2);
+		m.description = 0;
+		ASSERT(remote_logs_apply(&im->remote_logs, &m) == ERR_OK);
+	}
+}
+
 /* What brokers have heard of the lost controllers is older than all that they hear from now on. */
 static void go_ahead(struct recover *r)
 {
@@ -277,6 +291,7 @@ static void dump(void *state, void (*each)(void *arg, const Weir__MetadataRecord
 static enum err write_state(struct recover *r)
 {
 	go_ahead(r);
+	advance_remote_logs(r->image);
 	return mlog_write_snapshot(r->env, r->dir, r->image->offset,
 				   r->image->history.recovered.epoch, dump, r->image);
 }

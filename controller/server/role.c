@@ -251,6 +251,7 @@ static bool drops_credentials(const struct image *before, const Weir__MetadataRe
 static void follow(struct node *n, int64_t end)
 {
 	bool is_new = !n->is_configured;
+	bool was_tiered = remote_logs_are_in_use(n->stable);
 
 	for (; n->stable->offset < end; n->stable->offset++) {
 		const struct mlog_entry *e = mlog_entry(n->log, n->stable->offset);
@@ -268,6 +269,9 @@ static void follow(struct node *n, int64_t end)
 		is_new |= m != NULL && m->body_case == WEIR__METADATA_RECORD__BODY_CONFIG;
 		arena_reset(&n->scratch);
 	}
+	/* The snapshot's version decides whether an older release starts here: mlog_disk.h. */
+	if (remote_logs_are_in_use(n->stable) != was_tiered)
+		mlog_erase_before(n->log, n->stable->offset);
 	counters_settle(&n->tally, n->stable, n->is_active, env_mono_us(n->env));
 	if (is_new && n->configured != NULL)
 		n->configured(n->arg, n->stable);

@@ -203,6 +203,13 @@ groups:
         annotations:
           summary: "{{ $value }} records were deleted before {{ $labels.group }} finished them"
           next: weir groups describe {{ $labels.group }}
+      - alert: WeirObjectStoreFailing
+        expr: max by (cluster, instance) (weir_tier_store_up == 0 or rate(weir_tier_errors_total[3m]) > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests of {{ $labels.instance }} to the object store fail"
+          next: weir cluster check
       - alert: WeirMirrorStopped
         expr: sum by (cluster, mirror) (weir_mirror_partitions{state=~"diverged|gap|stale|invalid"}) > 0
         for: 1m

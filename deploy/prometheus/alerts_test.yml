@@ -298,6 +298,22 @@ tests:
               summary: "The mirror dr is up to 20m 0s behind its source"
               next: weir mirror describe dr
 
+  - name: tiered storage
+    interval: 30s
+    input_series:
+      - {series: 'weir_tier_store_up{instance="b1"}', values: "0x30"}
+      - {series: 'weir_tier_errors_total{instance="b2", operation="upload"}', values: "0+1x30"}
+      - {series: 'weir_tier_store_up{instance="b3"}', values: "1x30"}
+      - {series: 'weir_tier_errors_total{instance="b3", operation="upload"}', values: "0x16 1x13"}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: WeirObjectStoreFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: b1}
+            exp_annotations: {summary: "Requests of b1 to the object store fail", next: weir cluster check}
+          - exp_labels: {severity: warning, instance: b2}
+            exp_annotations: {summary: "Requests of b2 to the object store fail", next: weir cluster check}
+
   - name: series are absent
     interval: 1m
     input_series:

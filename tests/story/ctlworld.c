@@ -133,6 +133,7 @@ void ctlworld_register(struct ctlworld *w, int32_t id, const char *rack, bool is
 	m.log_dirs = dirs;
 	m.n_log_dirs = 1;
 	m.has_knows_mirrors = m.knows_mirrors = !w->registers_old;
+	m.has_has_store = m.has_store = w->registers_store;
 	m.has_previous_epoch = true;
 	m.previous_epoch = w->previous_epoch;
 	(void)ctlworld_do(w, &cmd);

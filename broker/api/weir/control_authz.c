@@ -193,6 +193,16 @@ static bool may_see_config(const struct req *q, const Weir__ConfigRecord *r)
 	return authz_allows(q, a.op, a.type, a.name);
 }
 
+/* Whoever may restore or purge any topic has to find a deleted one. */
+static bool may_see_remote_log(const struct req *q, const Weir__RemoteLogRecord *r)
+{
+	if (!r->deleted_name)
+		return may_see_topic(q, &r->topic_id);
+	return authz_allows(q, ACL_DESCRIBE, ACL_TOPIC, str_of(r->deleted_name)) ||
+	       authz_allows(q, ACL_ALTER, ACL_CLUSTER, ACL_THE_CLUSTER) ||
+	       authz_allows(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER);
+}
+
 static bool may_see_record(const struct req *q, const Weir__MetadataRecord *r)
 {
 	switch ((int)r->body_case) {
@@ -208,11 +218,7 @@ static bool may_see_record(const struct req *q, const Weir__MetadataRecord *r)
 		return may_see_topic(q, &r->replica_dirs->topic_id);
 	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
 		return may_see_topic(q, &r->mirror_topic->topic_id);
-	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG:
-		return r->remote_log->deleted_name
-			       ? authz_allows(q, ACL_DESCRIBE, ACL_TOPIC,
-					      str_of(r->remote_log->deleted_name))
-			       : may_see_topic(q, &r->remote_log->topic_id);
+	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG: return may_see_remote_log(q, r->remote_log);
 	case WEIR__METADATA_RECORD__BODY_CONFIG: return may_see_config(q, r->config);
 	case WEIR__METADATA_RECORD__BODY_QUOTA:
 		return authz_allows(q, ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_THE_CLUSTER);

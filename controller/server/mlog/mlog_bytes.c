@@ -8,6 +8,7 @@
 #include "controller/server/mlog/mlog_disk.h"
 
 #define VERSION 1
+#define VERSION_TIERED 2
 #define DIGITS 20 /* of an offset in a name */
 
 static const char magics[2][9] = { "weirmlog", "weirsnap" };
@@ -21,11 +22,19 @@ void mlog_put_header(uint8_t to[MLOG_HEADER], enum mlog_file_kind kind, int64_t 
 	store_be32(to + 20, crc32c(0, to, 20));
 }
 
+void mlog_put_tiered_header(uint8_t to[MLOG_HEADER], int64_t base)
+{
+	mlog_put_header(to, MLOG_SNAPSHOT, base);
+	store_be32(to + 8, VERSION_TIERED);
+	store_be32(to + 20, crc32c(0, to, 20));
+}
+
 bool mlog_is_header(const uint8_t *at, size_t n, enum mlog_file_kind kind, int64_t base)
 {
 	return n >= MLOG_HEADER && memcmp(at, magics[kind], 8) == 0 &&
-	       load_be32(at + 8) == VERSION && (int64_t)load_be64(at + 12) == base &&
-	       load_be32(at + 20) == crc32c(0, at, 20);
+	       (load_be32(at + 8) == VERSION ||
+		(load_be32(at + 8) == VERSION_TIERED && kind == MLOG_SNAPSHOT)) &&
+	       (int64_t)load_be64(at + 12) == base && load_be32(at + 20) == crc32c(0, at, 20);
 }
 
 void mlog_put_entry(uint8_t *to, const struct mlog_head *h)

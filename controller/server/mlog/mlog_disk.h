@@ -13,6 +13,8 @@
  *   32 u32 left: records of the same batch that follow
  *   36 the record, protobuf
  * A snapshot's entries have its offset; the last has size 0 and the number of records in durable.
+ * A snapshot with remote logs in use has version 2, so that a release which would drop them does
+ * not start on it.
  *
  * Torn or rotten?  An entry that does not check may be what a crash left of writes that were never
  * synced, and so never answered: it is cut off, with the rest.  But if a later entry says that the
@@ -32,6 +34,7 @@ struct mlog_head {
 	uint32_t left;
 };
 void mlog_put_header(uint8_t to[MLOG_HEADER], enum mlog_file_kind, int64_t base);
+void mlog_put_tiered_header(uint8_t to[MLOG_HEADER], int64_t base);
 bool mlog_is_header(const uint8_t *, size_t n, enum mlog_file_kind, int64_t base);
 void mlog_put_entry(uint8_t *to, const struct mlog_head *); /* the record is at to + MLOG_ENTRY */
 /* The one at the start of these bytes, if it is whole and checks. */

@@ -7,6 +7,7 @@ struct snapshot_writer {
 	int64_t offset, epoch, at, n;
 	uint8_t *chunk;
 	size_t used, cap;
+	bool is_tiered;
 	enum err e;
 };
 
@@ -44,6 +45,8 @@ static void write_record(void *arg, const Weir__MetadataRecord *m)
 
 	write_entry(w, m, 0);
 	w->n++;
+	if (m->body_case == WEIR__METADATA_RECORD__BODY_REMOTE_LOG)
+		w->is_tiered |= m->remote_log->is_open || m->remote_log->n_garbage_ids > 0;
 }
 
 /* Written beside, synced, renamed, directory synced: there is never half a snapshot
@@ -70,6 +73,12 @@ enum err mlog_write_snapshot(struct env *env, const char *dir, int64_t offset, i
 	dump(state, write_record, &w);
 	write_entry(&w, NULL, w.n);
 	flush_chunk(&w);
+	if (w.is_tiered) {
+		mlog_put_tiered_header(w.chunk, offset);
+		w.at = 0;
+		w.used = MLOG_HEADER;
+		flush_chunk(&w);
+	}
 	if (w.e == ERR_OK)
 		w.e = w.file->ops->sync(w.file);
 	file_put(w.file);
