@@ -158,13 +158,13 @@ def purging_needs_the_right_to_delete_and_only_brokers_alter():
         c.weir("topics", "delete", "t", "--yes")
         purge = b"\x0a\x10" + topic_id
         expect_eq(send_control(c, PURGE_TIER, purge), KafkaError.TOPIC_AUTHORIZATION_FAILED, "a purge without the right")
-        c.weir("acls", "grant", "User:alice", "--topic", "t", "--operation", "delete")
+        c.weir("acls", "allow", "alice", "delete", "topics/t")
         expect_eq(send_control(c, PURGE_TIER, purge), 0, "a purge with it")
         wait_for(lambda: "remote log closed" in c.weir("events").stdout, 30, "the end of the remote log")
         events = search(c, "--action", "*Tier", "--category", "admin")
         expect_eq([(e["action"], e["resources"]) for e in events], [("PurgeTier", ["topics/t"])] * 2, "audit events")
 
-        c.weir("acls", "grant", "User:alice", "--cluster", "--operation", "all")
+        c.weir("acls", "allow", "alice", "all", "cluster")
         close = b"\x08\x01\x10\x01\x1a\x10" + topic_id + b"\x20\x00\x28\x00\x30\x01\x38\x05"
         expect_eq(send_control(c, ALTER_TIER, close), KafkaError.INVALID_REQUEST, "AlterTier from a client")
 

@@ -1,6 +1,8 @@
 /* image_compare.c - see image_compare.h. */
 #include "tests/lib/image_compare.h"
 
+#include "common/base/crc32c.h"
+#include "common/meta/remote_log.h"
 #include "common/meta/config/retention_conf.h"
 #include "common/meta/deleted_cuts.h"
 #include "common/meta/mirrors.h"
@@ -241,6 +243,23 @@ static bool conf_groups_equal(const struct meta_rows *a, const struct meta_rows 
 	return true;
 }
 
+static void hash_record(void *arg, const Weir__MetadataRecord *m)
+{
+	uint8_t *packed = mem_alloc(weir__metadata_record__get_packed_size(m));
+	uint32_t *hash = arg;
+
+	*hash = crc32c(*hash, packed, weir__metadata_record__pack(m, packed));
+	mem_free(packed);
+}
+
+static uint32_t hash_remote_logs(const struct image *im)
+{
+	uint32_t hash = 0;
+
+	remote_logs_dump(im->remote_logs, true, hash_record, &hash);
+	return hash;
+}
+
 bool image_equal(const struct image *a, const struct image *b)
 {
 	if (a->controller != b->controller || a->controller_epoch != b->controller_epoch ||
@@ -253,6 +272,7 @@ bool image_equal(const struct image *a, const struct image *b)
 	    !configs_equal(a->broker_configs, a->n_broker_configs, b->broker_configs,
 			   b->n_broker_configs) ||
 	    !deleted_cuts_equal(a->deleted_cuts, b->deleted_cuts) ||
+	    hash_remote_logs(a) != hash_remote_logs(b) ||
 	    !history_equal(&a->history, &b->history) || !voters_equal(a, b) ||
 	    !users_equal(a->users, b->users) || !acls_equal(a->acls, b->acls) ||
 	    !quotas_equal(a->quotas, b->quotas) || !mirrors_equal(a, b) ||

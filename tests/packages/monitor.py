@@ -17,8 +17,10 @@ import urllib.request
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from kit.programs import find_program
 from kit.watched import CONTROLLER, TOP, add_share_group, address, get, give_news, watched
-from lib.cluster import Cluster, expect, expect_eq, free_base_port, main, test, wait_for
+from lib import web
+from lib.cluster import expect, expect_eq, free_base_port, main, test, wait_for
 from lib.share_consumer import SHARE_CONF
+from lib.tier import Tiered
 
 RULES = os.path.join(TOP, "deploy/prometheus")
 
@@ -95,13 +97,13 @@ def every_name_is_in_a_scrape():
         rules = re.findall(r"expr: (.*(?:\n {10}.*)*)", f.read())
     asked = set(ASKED_BY_OTHERS).union(*(names_in(r) for r in rules),
                                        *(names_in(e) for exprs in dashboards().values() for e in exprs))
-    with watched(SHARE_CONF) as c, Tiered(1, CONF) as source:
+    with watched(SHARE_CONF) as c, Tiered(1, web.CONF) as source:
         give_news(c)
         add_share_group(c)
         c.weir("mirror", "create", "dr", "--from", source.bootstrap, "--topics", "copied-.*")
         late = {"kafka_consumergroup_lag", "weir_sharegroup_backlog", "weir_mirror_partitions", "weir_disk_state"}
         wait_for(lambda: late <= names_of(c), 40, "the groups, the mirror and the first disk report")
-        expect_eq(sorted(asked - names_of(c) - names_in(get(source, 1, "/metrics"))), [], "names that no node has")
+        expect_eq(sorted(asked - names_of(c) - names_in(web.get(source, 1, "/metrics")[2])), [], "names that no node has")
 
 
 @test
