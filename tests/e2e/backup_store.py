@@ -160,7 +160,7 @@ def on_s3_races_and_incomplete_listings_lose_nothing():
 def a_tiered_topic_is_saved_whole_and_restored_anywhere():
     with Tiered(1) as c, cluster() as plain, tempfile.TemporaryDirectory() as root:
         url = f"file://{root}"
-        c.create_tiered("t")
+        c.create_tiered("t", local_retention_ms=1)
         write_records(c, "t", range(200))
         c.wait_only_remote("t", 150)
         c.weir("topics", "trim", "t-0", "--before", "50", "--yes")

@@ -27,6 +27,7 @@ struct restore_run {
 };
 
 void restore_add_note(struct restore_run *, struct restore_target *, struct str);
+bool backup_restore_can_tier(const struct image *);
 /* These return an exit code. */
 int backup_restore_refuse_name(struct cli *, const char *existing_topic);
 /* Creates, fills and opens targets whose tasks are planned.  It needs no directory or manifest. */

@@ -235,19 +235,23 @@ static int64_t saved_number(const Weir__BackupTopic *t, const char *name)
 	return !text || parse_i64(str_trim(str_of(text)), &n) ? -1 : n;
 }
 
+bool backup_restore_can_tier(const struct image *image)
+{
+	for (int32_t i = 0; i < image->n_brokers; i++)
+		if (!image->brokers[i]->has_store)
+			return false;
+	return true;
+}
+
 /* Without a store, remote.storage.enable has no effect, so a compacted topic may have it too. */
 static void fit_tiering(struct restore_run *r, struct restore_target *t, struct config_list *list)
 {
 	const char *enable = backup_config_value(list->v, list->n, "remote.storage.enable");
 	const char *policy = saved_config(t->source, "cleanup.policy");
-	const struct image *image = r->cluster.view.image;
-	bool has_store = true;
 
 	if (!enable || !str_same(str_trim(str_of(enable)), STR("true")))
 		return;
-	for (int32_t i = 0; i < image->n_brokers; i++)
-		has_store &= image->brokers[i]->has_store;
-	if (!has_store) {
+	if (!backup_restore_can_tier(r->cluster.view.image)) {
 		restore_add_note(r, t,
 				 STR("this cluster has no tiered storage, so all records stay on "
 				     "the brokers' disks"));

@@ -140,18 +140,10 @@ static int choose_topics(struct tier_restore *r, const char *name)
 
 /* ---- planning -------------------------------------------------------------------------------- */
 
-static bool has_store(const struct image *image)
-{
-	for (int32_t i = 0; i < image->n_brokers; i++)
-		if (!image->brokers[i]->has_store)
-			return false;
-	return true;
-}
-
 static void copy_configs(struct tier_restore *r, const Weir__TierIndex *from,
 			 struct restore_target *t)
 {
-	bool can_tier = has_store(r->run.cluster.view.image);
+	bool can_tier = backup_restore_can_tier(r->run.cluster.view.image);
 	struct arena *mem = &r->cli->mem;
 	struct config_list own = { 0 };
 
