@@ -21,6 +21,13 @@ class Mirror:
     def run(self, verb, *args, **options):
         return self.target.run("mirror", verb, NAME, *args, **options)
 
+    def run_truncating(self, verb, *args):
+        """Records that are only in the store cannot go to the trash, so their removal needs consent."""
+        try:
+            return self.run(verb, *args, refusals=[UNSAFE] if self.target.store_dir else ())
+        except Refused:
+            return self.run(verb, *args, "--accept-loss")
+
     def format_pattern(self):
         return "|".join(sorted(self.origins)) or "none"
 
@@ -133,7 +140,7 @@ def can_resume(m):
 
 def resume_mirror(w):
     m = w.mirror
-    for row in m.run("resume", "--yes").get("items", []):
+    for row in m.run_truncating("resume", "--yes").get("items", []):
         log = m.target.logs[row["partition"].removesuffix("-0")]
         if row["state"] == "diverged":
             log.cut(row["from"])
@@ -183,7 +190,7 @@ def reverse_mirror(w):
     m = w.mirror
     stop_applications(m.source)
     w.check()
-    rows = m.run("reverse", *SWITCH)["items"]
+    rows = m.run_truncating("reverse", *SWITCH)["items"]
     for row in rows:
         topic = row["partition"].removesuffix("-0")
         # A planned reversal may set aside only records that the new source has deleted.

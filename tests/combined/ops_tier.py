@@ -63,7 +63,6 @@ def switch_off(w, site, topic):
     if end > 0:
         site.run("topics", "trim", f"{topic}-0", "--before", end, "--yes")
         log.trim(end)
-        log.was_purged = True
 
 
 def check_start(site, topic):

@@ -135,7 +135,7 @@ def find_removed_records(w):
 def restore_records(w, site, topic, reason, name):
     origin, log = site.logs[topic], Log()
     is_known = reason == "trimmed" and not origin.was_cut    # otherwise replicas may have different records there
-    is_kept = is_known and not origin.was_purged
+    is_kept = is_known and not origin.was_purged and not site.store_dir    # the trash gets only local records
 
     def find_item():
         ids, _ = list_trash(site, topic, site.partitions[topic], [reason])
