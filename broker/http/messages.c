@@ -33,7 +33,10 @@ static void ask_offset(struct web_request *);
 static void fail(struct web_request *v, int32_t broker, int code)
 {
 	http_say(v->ask, 503, "Broker %d, the leader, cannot return the partition's data now: %s",
-		 broker, code == KERR_KAFKA_STORAGE_ERROR && v->q->shard->broker->object_store ? "its disk or the object store fails; weir cluster check names the cause" : kerr_text(code));
+		 broker,
+		 code == KERR_KAFKA_STORAGE_ERROR && v->q->shard->broker->object_store
+			 ? "its disk or the object store fails; weir cluster check names the cause"
+			 : kerr_text(code));
 }
 
 static void put_range(struct json *j, const struct peek *p)

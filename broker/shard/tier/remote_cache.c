@@ -140,10 +140,10 @@ static void settle_entry(struct entry *e)
 	struct partition *p = e->wake_us ? find_partition(e) : NULL;
 
 	e->wake_us = 0;
-	if (e->is_dropped && !has_job(e)) {
-		release_slot(e);
+	if (e->is_dropped)
+		release_slot(e); /* even during a job, which a stalled disk may hold for long */
+	if (e->is_dropped && !has_job(e))
 		free_entry(e);
-	}
 	if (p && cold_read_is_served(p))
 		cold_read_wake(p);
 }
@@ -162,6 +162,12 @@ static bool is_dir_usable(const struct broker *b, int dir)
 
 	return !atomic_load(&d->offline) && !dirs_is_stalled(b->dirs, dir) &&
 	       !dirs_is_full(b->dirs, dir) && atomic_load(&d->free_bytes) >= get_spare_bytes(b);
+}
+
+static bool is_dir_tight(const struct broker *b, int dir)
+{
+	return atomic_load(&b->dirs->v[dir].free_bytes) - get_spare_bytes(b) <
+	       b->conf->tier.cache_bytes;
 }
 
 static void avoid_dir(struct remote_reads *r, int dir, enum err e)
@@ -387,7 +393,10 @@ static void schedule_downloads(struct nudge *n)
 /* Also one that a response still holds, or a client that does not read could block all others. */
 static bool has_expired(const struct entry *e, int64_t now_us)
 {
-	if (e->chunk.dir >= 0 && !is_dir_usable(e->home->shard->broker, e->chunk.dir))
+	const struct broker *b = e->home->shard->broker;
+	int dir = e->chunk.dir;
+
+	if (dir >= 0 && (!is_dir_usable(b, dir) || (e->slot.is_finished && is_dir_tight(b, dir))))
 		return true;
 	return !has_job(e) &&
 	       now_us - e->used_us > (e->state == ENTRY_QUEUED ? QUEUED_US : UNUSED_US);

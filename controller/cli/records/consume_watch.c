@@ -80,7 +80,7 @@ static int64_t find_awaited_offset(const struct consume *c, const struct consume
 	int64_t offset = i64_max(p->from, p->last.offset + 1), start, end = -1;
 
 	(void)rd_kafka_get_watermark_offsets(c->client, p->topic->name, p->id, &start, &end);
-	return p->is_reading && (end < 0 || offset < end) ? offset : -1;
+	return p->is_reading && (end <= 0 || offset < end) ? offset : -1;
 }
 
 /* True: the leader can read at that offset. */
@@ -100,7 +100,8 @@ static bool probe_partition(struct cli *cli, const struct consume_partition *p, 
 		return false;
 	if (out.responses->partitions->error_code == KERR_KAFKA_STORAGE_ERROR)
 		fprintf(stderr,
-			"warning: broker %d cannot read %s-%d at offset %" PRId64 " from its disk or "
+			"warning: broker %d cannot read %s-%d at offset %" PRId64
+			" from its disk or "
 			"from the object store; weir cluster check names the cause\n",
 			leader, p->topic->name, p->id, offset);
 	return out.responses->partitions->error_code == KERR_NONE;
@@ -135,8 +136,10 @@ static bool request_metadata(struct consume *c, int64_t timeout_ms, struct metad
 						out),
 	};
 
-	if (!cluster_send(c->cli, &part, timeout_ms))
+	if (!cluster_send(c->cli, &part, timeout_ms)) {
+		(void)routes_learn_leaders(routes, out);
 		return routes_learn_brokers(routes, out);
+	}
 	c->watch->turn++;
 	return false;
 }

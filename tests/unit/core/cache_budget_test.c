@@ -120,7 +120,8 @@ TEST(read_ahead_grows_only_for_a_sequential_reader)
 
 	EXPECT_EQ(read_ahead_note_visit(&r, (struct chunk_visit){ 7, 0, 1, false }, 30, 0), 0);
 	for (int i = 0; i < 5; i++)
-		EXPECT_EQ(read_ahead_note_visit(&r, (struct chunk_visit){ 7, i, i + 1, true }, 30, 0),
-			  depths[i]);
+		EXPECT_EQ(
+			read_ahead_note_visit(&r, (struct chunk_visit){ 7, i, i + 1, true }, 30, 0),
+			depths[i]);
 	EXPECT_EQ(read_ahead_note_visit(&r, (struct chunk_visit){ 8, 5, 6, false }, 30, 0), 0);
 }
