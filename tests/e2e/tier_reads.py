@@ -152,7 +152,7 @@ def check_outage(c):
     wait_for(lambda: not call(c, "OffsetCommit", 8, group_id="g", topics=offsets)["topics"][0]["partitions"][0]["error_code"],
              30, "a commit")
     lag = c.json("groups", "lag", check=False)["items"][0]
-    expect(lag["lag"] == 195 and not lag["deleted_records"] and 190000 < lag["lag_bytes"] < 215000, f"the lag is {lag}")
+    expect(lag["lag"] == 195 and not lag["deleted_records"] and 190000 < lag["bytes"] < 215000, f"the lag is {lag}")
 
 
 @test

@@ -103,8 +103,9 @@ static struct cache_slot *find_victim(struct cache_budget *b, const struct cache
 	return unfinished;
 }
 
-static struct cache_slot *admit_slot(struct cache_budget *b, struct cache_slot *s)
+static struct cache_slot *admit_first(struct cache_budget *b, struct list *queue)
 {
+	struct cache_slot *s = CONTAINER_OF(queue->next, struct cache_slot, node);
 	const struct cache_pool *pool = &b->pools[s->pool];
 	struct cache_slot *victim;
 
@@ -128,9 +129,9 @@ struct cache_slot *cache_budget_decide(struct cache_budget *b)
 		return NULL;
 	for (struct cache_pool *pool = b->pools; !s && pool < b->pools + CACHE_POOLS; pool++)
 		if (!list_empty(&pool->demanded))
-			s = admit_slot(b, LIST_FIRST(&pool->demanded, struct cache_slot, node));
+			s = admit_first(b, &pool->demanded);
 	for (struct cache_pool *pool = b->pools; !s && pool < b->pools + CACHE_POOLS; pool++)
 		if (list_empty(&pool->demanded) && !list_empty(&pool->ahead))
-			s = admit_slot(b, LIST_FIRST(&pool->ahead, struct cache_slot, node));
+			s = admit_first(b, &pool->ahead);
 	return s;
 }

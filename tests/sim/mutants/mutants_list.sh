@@ -24,7 +24,7 @@ by scene/an_earlier_fetch_of_the_same_log_does_not_count
 mutant fetch_of_another_epoch_counts_KAFKA_7395 broker/shard/serve/read.c \
 	's/op->leader_epoch < p->replica.leader_epoch\)/op->leader_epoch < 0)/; s/ && op->leader_epoch == r->leader_epoch\)/)/; s/op->leader_epoch > p->replica.leader_epoch\)/op->leader_epoch < 0)/'
 mutant diverging_fetch_counts_KAFKA_13141 broker/shard/serve/read.c \
-	's/(diverges\(op, p\)\) \{\n)/$1\t\tpartition_step(p, &(struct replica_event){ .kind = REPLICA_EV_FETCHED_BY, .now_ms = env_mono_ms(c->call.to->env), .fetched = { c->replica, c->replica_epoch, op->offset, op->log_start_of_follower } });\n/'
+	's/(diverges\(c, op, p\)\) \{\n)/$1\t\tpartition_step(p, &(struct replica_event){ .kind = REPLICA_EV_FETCHED_BY, .now_ms = env_mono_ms(c->call.to->env), .fetched = { c->replica, c->replica_epoch, op->offset, op->log_start_of_follower } });\n/'
 mutant joins_at_stale_hw_KAFKA_7128 broker/core/partition/replica.c \
 	's/i64_max\(r->high_watermark, r->epoch_start\)/0/'
 by scene/a_dead_broker_is_not_let_in

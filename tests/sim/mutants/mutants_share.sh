@@ -46,4 +46,4 @@ by scene/the_last_delivery_ends_in_a_dead_letter
 mutant deliveries_exceed_the_limit $deliveries \
 	's/r->delivery_count >= d->rules\.deliveries_max;/r->delivery_count > d->rules.deliveries_max;/'
 mutant a_share_group_gets_aborted_records broker/share/leader_read.c \
-	's/return !l->conf\.is_read_committed \|\|/return true ||/'
+	's/return !s->leader->conf\.is_read_committed \|\|/return true ||/'
