@@ -5,6 +5,7 @@
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/tier/task_priv.h"
 #include "broker/shard/trash/trash.h"
+#include "common/base/log.h"
 
 #define STEPS_PER_TURN 64
 #define TICK_MS_MAX 1000
@@ -181,8 +182,13 @@ void tier_tasks_note_image(struct shard *s, const struct image *was)
 
 	if (!s->tier_tasks)
 		return;
-	if (has_history_broken(was, s->image))
+	if (has_history_broken(was, s->image) && rows) {
 		s->tier_tasks->break_ms = i64_max(env_mono_ms(s->env), 1);
+		if (s->id == 0)
+			log_warn("tier", "the metadata may lack changes, so no object is deleted "
+					 "for log.trash.retention.ms; check the topics and run "
+					 "weir tier verify");
+	}
 	if (update_rank(s->tier_tasks))
 		for (int32_t i = 0; i < meta_rows_n(rows); i++)
 			tier_tasks_note_row(s, meta_rows_at(rows, i));
