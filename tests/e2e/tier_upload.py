@@ -139,6 +139,22 @@ def a_damaged_segment_is_not_uploaded():
 
 
 @test
+def an_upload_to_an_unmounted_share_does_not_count():
+    with Tiered(1, {"remote.log.manager.task.interval.ms": 300}) as c:
+        c.create_tiered("t")
+        write_records(c, "t", range(5))
+        c.wait_uploaded("t", 5)
+        with c.store_outage():
+            os.mkdir(c.store_dir)
+            write_records(c, "t", range(5, 100))
+            wait_log(c, "is not the cluster's store")
+            expect_eq(get_offset(c, "t", LATEST_TIERED), 4, "the last uploaded offset")
+            shutil.rmtree(c.store_dir)
+        c.wait_only_remote("t", 70)
+        expect_records(c, "t", range(100))
+
+
+@test
 def recovered_metadata_deletes_no_object():
     with Tiered(1) as c:
         c.create_tiered("t", file_delete_delay_ms=0)

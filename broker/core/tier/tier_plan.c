@@ -366,6 +366,7 @@ struct tier_request tier_plan_request(const struct tier_state *s, const struct t
 
 	if (f->is_uploaded) {
 		q.action = TIER_COMMIT;
+		q.keep_ms = add_grace(f, 0);
 	} else if (f->has_deleted) {
 		q.action = TIER_FORGET;
 	} else if (f->has_upload_slot && !tier_owns_upload(s, f->remote)) {

@@ -9,6 +9,7 @@ struct object_removal {
 	struct job job; /* the caller sets `done` */
 	void *owner;
 	struct store *store;
+	uint64_t store_id;
 	struct tier_object object; /* its id is the last one that the job has tried */
 	uint64_t ids[TIER_DELETE_BATCH];
 	int32_t n, n_removed; /* it stops at the first error */

@@ -44,6 +44,7 @@ struct store_probe {
 	struct job job;
 	bool is_running;
 	int64_t due_ms;
+	uint64_t store_id;
 	enum err error;
 	char why[STORE_WHY_BYTES];
 };

@@ -2,8 +2,8 @@
  *
  * Every request belongs to a slot, so only a few are ever ahead of an ISR change on the link. */
 #include <stdatomic.h>
-#include <stdio.h>
 
+#include "broker/shard/tier/store_id.h"
 #include "broker/shard/tier/store_monitor.h"
 #include "broker/shard/tier/task_priv.h"
 
@@ -12,7 +12,6 @@
 #define DELETIONS_MAX 2
 #define REQUESTS_MAX 8
 #define PROBE_TICKS 2
-#define STORE_ID_BYTES_MAX 64
 
 static void schedule_run(struct tier_tasks *all)
 {
@@ -96,17 +95,11 @@ static void run_probe(struct job *job)
 {
 	struct tier_tasks *all = CONTAINER_OF(job, struct tier_tasks, probe.job);
 	const struct broker *b = all->shard->broker;
-	char key[STORE_KEY_BYTES];
-	struct store_bytes id;
+	struct store_probe *probe = &all->probe;
 	struct text why;
-	enum err e;
 
-	text_init(&why, all->probe.why, sizeof(all->probe.why));
-	(void)snprintf(key, sizeof(key), "%s/store-id", b->cluster_id);
-	if (!(e = store_get_bytes(b->object_store, key, STORE_ID_BYTES_MAX, &id, &why)))
-		e = store_put_bytes(b->object_store, key, (struct str){ id.at, id.n }, &why);
-	mem_free(id.at);
-	all->probe.error = e == ERR_EXISTS ? ERR_OK : e;
+	text_init(&why, probe->why, sizeof(probe->why));
+	probe->error = store_id_rewrite(b->object_store, b->cluster_id, probe->store_id, &why);
 }
 
 static void on_probed(struct job *job)
@@ -125,12 +118,13 @@ static void on_probed(struct job *job)
 void task_probe_store(struct tier_tasks *all)
 {
 	struct store_probe *probe = &all->probe;
+	uint64_t store_id = store_monitor_get_id(all->shard->broker);
 
 	if (!all->is_store_failing || probe->is_running ||
-	    env_mono_ms(all->shard->env) < probe->due_ms ||
-	    store_monitor_get_id(all->shard->broker) == 0)
+	    env_mono_ms(all->shard->env) < probe->due_ms || store_id == 0)
 		return;
 	probe->is_running = true;
+	probe->store_id = store_id;
 	probe->job = (struct job){ .work = run_probe, .done = on_probed, .priority = JOB_UPLOAD };
 	env_submit(all->shard->env, &probe->job);
 }

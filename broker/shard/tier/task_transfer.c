@@ -218,6 +218,7 @@ static void start_removal(struct tier_task *t, const struct tier_facts *f, const
 	r->job.done = on_removed;
 	r->owner = t;
 	r->store = b->object_store;
+	r->store_id = f->remote->store_id;
 	r->object = (struct tier_object){ b->cluster_id, t->topic_id, t->partition, 0 };
 	r->n = n;
 	memcpy(r->ids, ids, (size_t)n * sizeof(*ids));

@@ -73,6 +73,7 @@ struct upload *upload_new(struct shard *s, const struct tier_facts *f)
 
 	u->job = (struct job){ .work = upload_job_run, .priority = JOB_UPLOAD };
 	u->store = s->broker->object_store;
+	u->store_id = r->store_id;
 	u->object = (struct tier_object){ s->broker->cluster_id, r->topic_id, r->partition,
 					  r->upload_id };
 	u->description = tier_hash_description(f, r->end);

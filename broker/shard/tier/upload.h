@@ -14,6 +14,7 @@ struct upload {
 	struct job job;
 	void *owner;
 	struct store *store;
+	uint64_t store_id;
 	struct tier_object object;
 	struct arena arena;
 	Weir__TierIndex index;

@@ -4,6 +4,7 @@
 
 #include <stdatomic.h>
 
+#include "broker/shard/tier/store_id.h"
 #include "common/base/crc32c.h"
 
 #define BUFFER_BYTES (128 << 10)
@@ -190,4 +191,6 @@ void upload_job_run(struct job *job)
 	u->span.file = NULL;
 	if (!u->error)
 		u->error = put_index(u, &why);
+	if (!u->error)
+		u->error = store_id_check(u->store, u->object.cluster_id, u->store_id, &why);
 }
