@@ -67,7 +67,8 @@ OPERATIONS = {row[0]: Operation(*row) for row in (
     ("store-outage", "tier", 4, tier.find_outages, tier.run_without_store),
     ("tier-stop", "tier", 2, lambda w: tier.find_topics_in(w, "copying"), functools.partial(tier.set_state, state="stopped")),
     ("tier-off", "tier", 2, tier.find_switches_off, tier.switch_off),
-    ("tier-on", "tier", 8, lambda w: tier.find_topics_in(w, "stopped", "off"), functools.partial(tier.set_state, state="copying")),
+    ("tier-on", "tier", 8, lambda w: tier.find_topics_in(w, "stopped", "off", "defaults"),
+     functools.partial(tier.set_state, state="copying")),
 )}
 FAMILIES = sorted({family for op in OPERATIONS.values() for family in op.families.split()} - {"clients", "tier"})
 LENGTH = 15    # operations of a sequence, without the clients' steps

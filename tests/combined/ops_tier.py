@@ -10,7 +10,7 @@ from ops_topics import find_trims, trim_topic
 from sites import TIERED_TOPIC
 
 OFFSET_OUT_OF_RANGE = 1
-CONFIGS = {"copying": TIERED_TOPIC | {"remote.log.copy.disable": "false"},
+CONFIGS = {"copying": TIERED_TOPIC | {"remote.log.copy.disable": "false", "internal.segment.bytes": 256},
            "stopped": {"remote.log.copy.disable": "true", "local.retention.ms": -2},
            "off": {"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"}}
 
@@ -20,8 +20,12 @@ def read_state(site, topic):
     resources = [{"resource_type": 2, "resource_name": topic, "configuration_keys": None}]
     got = site.call_leader(topic, "DescribeConfigs", 4, resources=resources)["results"][0]
     check_response(got, "DescribeConfigs")
-    enabled = {row["name"] for row in got["configs"] if row["value"] == "true"}
-    return "off" if "remote.storage.enable" not in enabled else "stopped" if "remote.log.copy.disable" in enabled else "copying"
+    configs = {row["name"]: row["value"] for row in got["configs"]}
+    if configs["remote.storage.enable"] == "false":
+        return "off"
+    if configs["remote.log.copy.disable"] == "true":
+        return "stopped"
+    return "copying" if configs["local.retention.ms"] == "1" else "defaults"    # an undeleted stray has lost its configs
 
 
 def find_topics_in(w, *states):
@@ -38,13 +42,13 @@ def set_state(w, site, topic, state):
 
 
 def offload(w):
-    """Waits until the leaders have their records only in the store; an open transaction keeps its segment."""
+    """Waits until the leaders have their records only in the store; open transactions and mirrors keep a segment."""
     def check_topics():
         for site, topic in topics:
             view = site.logs[topic].view
             if view.start < view.stable and list_offset(site, topic, LATEST_TIERED) < view.stable - 1:
                 raise Pending("not-uploaded", f"{site} {topic} is not in the store up to offset {view.stable}")
-            if view.stable == view.end and list_offset(site, topic, EARLIEST_LOCAL) < view.end:
+            if view.stable == view.end and not site.logs[topic].source and list_offset(site, topic, EARLIEST_LOCAL) < view.end:
                 raise Pending("still-local", f"{site} {topic} keeps records on disk that the store has")
     topics = find_topics_in(w, "copying")
     w.retry(check_topics, w.check)
