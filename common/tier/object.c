@@ -136,12 +136,3 @@ struct tier_chunk tier_get_chunk(const Weir__TierRecords *r, int32_t place)
 				    .max_timestamp_ms = r->chunk_max_timestamps[place],
 				    .crc = r->chunk_crcs[place] };
 }
-
-int32_t tier_find_chunk(const Weir__TierRecords *r, int64_t offset)
-{
-	int32_t place = 0;
-
-	while ((size_t)place < r->n_chunk_ends && r->chunk_ends[place] <= offset)
-		place++;
-	return place;
-}

@@ -37,4 +37,3 @@ struct tier_chunk {
 	uint32_t crc;
 };
 struct tier_chunk tier_get_chunk(const Weir__TierRecords *, int32_t place);
-int32_t tier_find_chunk(const Weir__TierRecords *, int64_t offset); /* the first that ends above */

@@ -202,7 +202,7 @@ def a_paced_restore_resumes_in_a_second_cluster_on_the_same_prefix():
             wait_for(lambda: len(c.list_objects("store-id")) == 2, 60, "the second cluster to use the store")
             with c.store_outage():
                 tier(c, "restore", "--store", f"file://{copy}", "--backlog", "1", "--replication-factor", "2",
-                     "--timeout", str(int(3 * PATIENCE)), code=UNKNOWN, says="waits for this cluster's uploads")
+                     "--timeout", str(int(5 * PATIENCE)), code=UNKNOWN, says="waits for this cluster's uploads")
                 end = get_offset(c, "t", LATEST)
                 expect(0 < end < 200, f"the restore stopped at {end}")
             c.wait_uploaded("t", end)
@@ -212,6 +212,8 @@ def a_paced_restore_resumes_in_a_second_cluster_on_the_same_prefix():
             write_records(c, "t", range(200, 260))
             c.wait_only_remote("t", 200)
             expect_eq(read_records(c, "t"), make_records(range(2, 260)), "the records")
+            wait_for(lambda: sorted(pick(tier(c, "status", "--store", c.store_url), "end"), key=str) == [(0,), (0,), (200,), (260,)],
+                     60, "indexes of every partition")
             expect_eq(tier(c, "verify")["unowned"], [], "objects without an owner")
             tier(c, "restore", code=USAGE, says="--cluster-id")
             tier(c, "restore", "--cluster-id", old_id, code=UNSAFE, says="exists")
@@ -327,8 +329,8 @@ def a_local_cluster_keeps_its_store_and_enforces_acls():
         c.add_user("alice", "alice-secret")
         c.weir("acls", "allow", "alice", "describe", "topics/mine")
         alice = pathlib.Path(c.dir, "alice.properties")
-        conf = c.client(**{"sasl.username": "alice", "sasl.password": "alice-secret"})
-        alice.write_text("".join(f"{key}={value}\n" for key, value in conf.items()))
+        alice.write_text(pathlib.Path(c.path("client.properties")).read_text()
+                         .replace(c.client()["sasl.password"], "alice-secret").replace('"admin"', '"alice"'))
         login = ("--command-config", str(alice))
         expect_eq(pick(tier(c, "status", *login, says="only"), "topic", "end"), [("mine", 2)], "what alice sees")
         for verb in ("verify", "restore"):

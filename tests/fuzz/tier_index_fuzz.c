@@ -19,9 +19,10 @@ static void check_index(struct arena *mem, const uint8_t *bytes, size_t n)
 		return;
 	}
 	const Weir__TierRecords *r = index->records;
+	int32_t place = 0;
 
 	for (int64_t at = 0, offset = r ? r->base_offset : 0; r && offset < r->end;) {
-		struct tier_chunk chunk = tier_get_chunk(r, tier_find_chunk(r, offset));
+		struct tier_chunk chunk = tier_get_chunk(r, place++);
 
 		ASSERT(chunk.base == offset && chunk.end > offset && chunk.end <= r->end);
 		ASSERT(chunk.range.at == at && chunk.range.bytes > 0);

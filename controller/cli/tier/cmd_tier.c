@@ -25,9 +25,11 @@ static const struct partition_task *query_offsets(struct cli *cli, struct tiered
 
 static const char *get_state(const struct tiered_partition *p)
 {
+	bool is_open = p->log && p->log->is_open;
+
 	if (!p->topic)
-		return p->log->is_open ? "deleted" : "purging";
-	if (!p->log || !p->log->is_open)
+		return is_open ? "deleted" : "purging";
+	if (!is_open)
 		return p->is_enabled ? "not started" : "off";
 	return tiered_is_switched_on(p->topic, "remote.log.copy.disable") ? "stopped" : "on";
 }

@@ -211,7 +211,7 @@ class Cluster:
     def log_files(self):
         for base, _, files in os.walk(self.dir):
             for f in files:
-                if f.endswith((".log", ".out", ".err")) and not re.match(r"^\d{20}\.log$", f):
+                if f.endswith((".log", ".out", ".err")) and not re.match(r"^(\d{20}|[0-9a-f]{16})\.log$", f):
                     yield os.path.join(base, f)
 
     def show_logs(self):
