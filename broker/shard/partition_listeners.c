@@ -3,6 +3,7 @@
 #include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/partition/flushing.h"
 #include "broker/shard/partition/listener.h"
+#include "broker/shard/partition/remote_range.h"
 #include "broker/shard/partition_open.h"
 #include "broker/shard/replication/follow.h"
 #include "broker/shard/replication/reconcile.h"
@@ -143,6 +144,13 @@ static void suspect_former_leader(struct partition *p, enum kerr e)
 	suspects_add(p);
 }
 
+/* An open remote log keeps compaction off (partition_resolve_conf). */
+static void refresh_compaction(struct partition *p)
+{
+	if (!partition_get_remote(p) || p->conf.is_compacted)
+		partition_refresh_conf(p, image_topic_by_id(p->shard->image, p->topic_id));
+}
+
 /* The coordinator stops before the produces fail, because its own writes are among them. */
 const struct partition_listener partition_listeners[] = {
 	{ .truncated = move_truncated,
@@ -205,6 +213,7 @@ const struct partition_listener partition_listeners[] = {
 	  .stalled = append_queue_note_stall,
 	  .failed = append_queue_close,
 	  .closed = append_queue_close },
+	{ .remote_changed = refresh_compaction },
 	{ .remote_changed = local_log_follow_start },
 	{ .lost_leadership = delete_records_fail,
 	  .remote_changed = delete_records_resume,

@@ -1,0 +1,162 @@
+#!/usr/bin/python3
+"""The replicas of a tiered partition: local retention, trims, new replicas, and leaders that lack records."""
+import os
+import shutil
+import tempfile
+
+from lib.clients import producer, send_ok
+from lib.cluster import expect, expect_eq, main, test, wait_for
+from lib.mirror_groups import commit, wait_offset
+from lib.msg import call
+from lib.tier import EARLIEST, EARLIEST_LOCAL, LATEST, Tiered, get_offset, make_value, read_records, write_records
+
+
+def wait_files_from(c, brokers, topic, offset):
+    def find_first_base(broker):
+        return min((int(n[:20]) for n in os.listdir(c.log_dir(broker, topic)) if n.endswith(".log")), default=-1)
+    wait_for(lambda: min(map(find_first_base, brokers)) >= offset, 30, f"the segments of {topic} below {offset} to go")
+
+
+def expect_records(c, topic, numbers):
+    got = [int(value.split()[0]) for _, value in read_records(c, topic)]
+    expect_eq(got, list(numbers), f"the records of {topic}")
+
+
+def elect_uncleanly(c, topic, broker):
+    def elect():
+        c.weir("leaders", "elect", f"{topic}-0", "--unclean", "--allow-data-loss", check=False)
+        return c.partition(topic)["leader"] == broker
+    wait_for(elect, 60, f"broker {broker} to lead")
+
+
+@test
+def replicas_delete_only_uploaded_records():
+    with Tiered(2) as c:
+        c.create_tiered("t", local_retention_ms=1)
+        write_records(c, "t", range(100))
+        wait_files_from(c, [1, 2], "t", 100)  # the active segment, too
+        with c.store_outage():
+            write_records(c, "t", range(100, 200))
+            c.create("witness", rf=2, retention_ms=1)
+            write_records(c, "witness", [0])
+            wait_files_from(c, [1, 2], "witness", 1)
+            for broker in (1, 2):
+                expect(make_value(100) in c.log_bytes(broker, "t"), f"broker {broker} deleted the only copy")
+        c.weir("configs", "set", "brokers/", "log.cleanup.policy=compact")
+        write_records(c, "t", [200])  # a compacted topic would refuse a record without a key
+        wait_files_from(c, [1, 2], "t", 201)
+        expect_records(c, "t", range(201))
+        expect_eq(c.json("trash", "list", "t")["items"], [], "the trash")
+
+
+@test
+def total_retention_and_an_absence_leave_no_trash():
+    with Tiered(2) as c:
+        c.create_tiered("t", assignment=[[1, 2]], local_retention_bytes=None, retention_bytes=50000)
+        c.create_tiered("u", assignment=[[1, 2]], local_retention_ms=1)
+        write_records(c, "t", range(200))
+        wait_files_from(c, [1, 2], "t", 100)
+        with c.store_outage():
+            write_records(c, "u", range(10))
+            c.kill(2)
+        c.wait_isr("u", [1])
+        write_records(c, "u", range(10, 100))
+        c.wait_only_remote("u", 100)
+        c.restart(2)
+        c.wait_isr("u", [1, 2])
+        expect_eq(c.json("trash", "list")["items"], [], "the trash")
+        expect_eq([line for line in c.log_text(2).splitlines() if "WARN" in line and "u-0" in line], [], "warnings")
+
+
+@test
+def a_new_replica_copies_the_tail_and_uploads_its_aborts():
+    with Tiered(2) as c:
+        c.create_tiered("t", assignment=[[1]], local_retention_ms=1)
+        write_records(c, "t", range(100))
+        p = producer(c, transactional_id="x")
+        p.init_transactions(30)
+        p.begin_transaction()
+        send_ok(p, "t", make_value(-1))
+        write_records(c, "t", range(100, 150))
+        c.wait_only_remote("t", 80)
+        with c.store_outage():
+            c.weir("replicas", "reassign", "--topics", "t", "--to", "2")
+        expect(make_value(0) not in c.log_bytes(2, "t"), "the new replica copied remote records")
+        send_ok(p, "t", make_value(-2))
+        p.abort_transaction(30)
+        write_records(c, "t", [150])
+        c.wait_only_remote("t", 154)
+        expect_records(c, "t", range(151))
+
+
+@test
+def a_trim_covers_both_tiers_without_the_store():
+    with Tiered(2) as c:
+        c.create_tiered("t", local_retention_ms=1)
+        write_records(c, "t", range(100))
+        wait_files_from(c, [1, 2], "t", 100)
+        expect_eq(c.json("topics", "trim", "t", "--before", "30", "--yes")["items"][0]["start"], 30, "the low watermark")
+        expect_records(c, "t", range(30, 100))
+        with c.store_outage():
+            write_records(c, "t", range(100, 200))
+            c.weir("topics", "trim", "t", "--before", "150", "--yes")
+            expect_eq((get_offset(c, "t", EARLIEST), get_offset(c, "t", EARLIEST_LOCAL)), (150, 150), "the starts")
+            wait_files_from(c, [1, 2], "t", 130)
+        done = c.weir("trash", "restore", "t", "--as", "back")
+        expect("weir tier restore --trimmed" in done.stderr, done.stderr)
+        expect_eq(read_records(c, "back")[:50], [(n, make_value(n)) for n in range(100, 150)], "the restored records")
+        c.wait_only_remote("t", 200)
+        expect_records(c, "t", range(150, 200))
+
+
+@test
+def an_unclean_leader_continues_the_remote_log():
+    with Tiered(3, {"offsets.topic.replication.factor": 1}) as c:
+        c.create_tiered("t", assignment=[[1, 2]], local_retention_bytes=None)
+        p = producer(c, enable_idempotence=True)
+        send_ok(p, "t", make_value(0))
+        c.kill(2)
+        c.wait_isr("t", [1])
+        write_records(c, "t", range(1, 99))
+        send_ok(p, "t", make_value(99))
+        commit(c, "g", "t", 90)
+        c.wait_uploaded("t", 100)
+        with c.store_outage():
+            write_records(c, "t", [-1] * 50)
+            c.kill(1)
+        c.restart(2)
+        elect_uncleanly(c, "t", 2)
+        expect_eq(get_offset(c, "t", LATEST), 100, "the end of a leader that was behind")
+        send_ok(p, "t", make_value(100))
+        c.wait_uploaded("t", 101)
+        c.kill(2)
+        c.restart(1)
+        elect_uncleanly(c, "t", 1)
+        expect_eq(get_offset(c, "t", LATEST), 101, "the end of a leader with other records")
+        send_ok(p, "t", make_value(101))
+        c.restart(2)
+        c.wait_isr("t", [1, 2])
+        expect_records(c, "t", range(102))
+        wait_offset(c, "g", "t", 90)
+
+
+@test
+def the_only_replica_moves_and_is_lost():
+    with tempfile.TemporaryDirectory() as root, Tiered(1, {"log.dirs": f"{root}/a,{root}/b"}) as c:
+        c.create_tiered("t")
+        write_records(c, "t", range(100))
+        c.wait_only_remote("t", 50)
+        target = f"{root}/b" if os.path.isdir(f"{root}/a/t-0") else f"{root}/a"
+        call(c, "AlterReplicaLogDirs", 2, dirs=[{"path": target, "topics": [{"name": "t", "partitions": [0]}]}])
+        wait_for(lambda: os.path.isdir(f"{target}/t-0"), 30, "the move")
+        write_records(c, "t", range(100, 200))
+        c.wait_uploaded("t", 200)
+        c.kill(1)
+        shutil.rmtree(f"{target}/t-0")
+        c.restart(1)
+        elect_uncleanly(c, "t", 1)
+        write_records(c, "t", [200])
+        expect_records(c, "t", range(201))
+
+
+main()
