@@ -112,7 +112,7 @@ def a_trim_covers_both_tiers_without_the_store():
 @test
 def an_unclean_leader_continues_the_remote_log():
     with Tiered(3, {"offsets.topic.replication.factor": 1}) as c:
-        c.create_tiered("t", assignment=[[1, 2]], local_retention_bytes=None)
+        c.create_tiered("t", assignment=[[1, 2]], local_retention_bytes=None, unclean_leader_election_enable="true")
         p = producer(c, enable_idempotence=True)
         send_ok(p, "t", make_value(0))
         c.kill(2)
