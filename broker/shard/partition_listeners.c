@@ -217,6 +217,7 @@ const struct partition_listener partition_listeners[] = {
 	{ .remote_changed = local_log_follow_start },
 	{ .lost_leadership = delete_records_fail,
 	  .remote_changed = delete_records_resume,
+	  .peers_changed = delete_records_check,
 	  .start_saved = delete_records_check,
 	  .failed = delete_records_fail,
 	  .closed = delete_records_fail },

@@ -23,6 +23,7 @@ struct partition_listener {
 	void (*change_ended)(struct partition *); /* and is usable again */
 	void (*flushed)(struct partition *);
 	void (*start_saved)(struct partition *); /* durable_start.h */
+	void (*peers_changed)(struct partition *); /* sent only while DeleteRecords waits */
 	void (*stalled)(struct partition *); /* its disk hangs: fail the waiting requests */
 	void (*failed)(struct partition *, enum kerr); /* it is offline until a restart */
 	void (*closed)(struct partition *, enum kerr); /* it is dropped, or its shard stops */

@@ -10,7 +10,6 @@
  *   hw_moved             high_watermark_moved: delayed_produce_wake (acks=all), read_wake (fetches)
  *   isr_changed          isr_changed: below min.insync.replicas parked produces end
  *   propose_isr          isr_propose: AlterPartition */
-#include "broker/shard/serve/delete_records.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/persist.h"
@@ -54,7 +53,7 @@ void partition_step(struct partition *p, const struct replica_event *ev)
 	if (fx.propose_isr)
 		isr_propose(p, fx.isr, fx.proposal);
 	if (!list_empty(&p->deletes))
-		delete_records_check(p);
+		PARTITION_NOTIFY(peers_changed, p);
 	p->is_stepping = is_nested;
 }
 

@@ -10,8 +10,8 @@ bool trash_remote_has_store(const struct image *);
 /* The remote log that a restore of the item brings back, or NULL. */
 const struct remote_log *trash_remote_find(const struct image *, const struct trash_item *,
 					   int32_t partition);
-/* Makes a copy for each remote log of a deleted topic, so that the topic is listed even if no broker
- * has an entry.  topic NULL: all.  Returns how many. */
+/* Makes a copy for each remote log of a deleted topic, so that the topic is listed even if no
+ * broker has an entry.  topic NULL: all.  Returns how many. */
 size_t trash_remote_list(struct cli *, const struct image *, const char *topic,
 			 struct trash_copy *out);
 /* Prints a warning if the topic has records in the store. */
