@@ -148,7 +148,7 @@ pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstr
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-mirror sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
 	quick changed test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror perf-share perf-sustained perf-metadata \
-	sim-balancer perf-balance perf-sick perf-app perf-schemas \
+	sim-balancer sim-tiered perf-balance perf-sick perf-app perf-schemas \
 	interop-mirror arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -343,6 +343,8 @@ sim-mirror: $(B)/weir-sim ## two clusters and a mirror between them: N= seeds fr
 	@$< --mirror $(or $(SEED),1) --seeds $(or $(N),30) --jobs $(JOBS) --brief
 sim-balancer: $(B)/weir-sim ## clusters with balancer.mode=auto: N= seeds from SEED= on
 	@$< $(or $(SEED),1) --seeds $(or $(N),30) --jobs $(JOBS) --brief --balancer yes
+sim-tiered: $(B)/weir-sim ## clusters with tiered storage: N= seeds from SEED= on
+	@$< $(or $(SEED),1) --seeds $(or $(N),30) --jobs $(JOBS) --brief --tiered yes
 sim-scenes: $(B)/weir-sim ## short stories with a known end
 	@$< --scenes --jobs $(JOBS)
 sim-schedules: $(B)/weir-sim ## faults that found a bug once: tests/sim/schedules

@@ -14,6 +14,7 @@
 #define SEEDS_MAX 100000000
 #define JOBS_MAX 64
 #define TOLD_FAULTS 60 /* of a failing schedule */
+#define TIERED_RUNS_MIN 20 /* so many must have uploaded, downloaded and deleted */
 #define PATH_BYTES 512
 #define WHY_BYTES 256
 
@@ -32,6 +33,7 @@ struct series { /* of many runs */
 	int64_t n_begun, n_done, n_failed;
 	int64_t n_acked, n_faults, virtual_us;
 	int64_t n_spared, n_unclean, n_balancer_moves;
+	int64_t n_tiered, n_uploads, n_downloads, n_removes;
 	int worst, n_unmarked;
 };
 
@@ -87,7 +89,7 @@ static int help(void)
 	       "  --out FILE             where to write it (shrunk-SEED.jsonl)\n\n"
 	       "Exit code\n"
 	       "  0    nothing acknowledged was lost, and every cluster recovered\n"
-	       "  1    a mark was never hit\n"
+	       "  1    a mark was never hit, or tiered runs left the store unused\n"
 	       "  2    invalid command line\n"
 	       "  %d  a process crashed\n"
 	       "  %d  nothing known to be lost, but a cluster did not recover in time\n"
@@ -265,6 +267,10 @@ static void add(struct series *s, const struct outcome *o)
 	s->n_faults += o->n_faults;
 	s->n_spared += o->n_spared;
 	s->n_balancer_moves += o->n_balancer_moves;
+	s->n_tiered += o->is_tiered;
+	s->n_uploads += o->n_uploads;
+	s->n_downloads += o->n_downloads;
+	s->n_removes += o->n_removes;
 	s->n_unclean += o->is_unclean;
 	s->virtual_us += o->virtual_us;
 }
@@ -288,6 +294,9 @@ static void tell_verdict(const struct series *s)
 	if (s->n_balancer_moves > 0)
 		printf("The balancer began %lld moves between brokers.\n",
 		       (long long)s->n_balancer_moves);
+	if (s->n_tiered > 0)
+		printf("Remote segments: %lld uploads, %lld downloads, %lld deletions.\n",
+		       (long long)s->n_uploads, (long long)s->n_downloads, (long long)s->n_removes);
 	if (s->worst == 0)
 		tell_limits(s);
 	if (s->worst == 0 && s->a->is_mirror)
@@ -412,6 +421,10 @@ static int many(const struct arguments *a, run_next *next, run_done *done)
 		run_marks(tell_mark, &s);
 	if (next == next_seed)
 		tell_verdict(&s);
+	if (s.n_tiered >= TIERED_RUNS_MIN && !(s.n_uploads && s.n_downloads && s.n_removes)) {
+		printf("FAIL: these runs did not test all of upload, download and deletion\n");
+		s.n_unmarked++;
+	}
 	printf("%lld passed, %lld failed\n", (long long)(s.n_done - s.n_failed),
 	       (long long)s.n_failed);
 	return s.worst || s.n_unmarked == 0 ? s.worst : EXIT_UNMARKED;

@@ -197,6 +197,12 @@ static uint64_t play(const struct run *r, struct outcome *o, bool is_loud)
 	o->is_unclean = r->swarm.is_unclean;
 	o->n_spared = c->n_spared;
 	o->n_balancer_moves = c->n_balancer_moves;
+	if (c->world->bucket) {
+		o->is_tiered = true;
+		o->n_uploads = c->n_uploads;
+		o->n_downloads = c->world->bucket->n_downloads;
+		o->n_removes = c->world->bucket->n_removes;
+	}
 	o->n_acked = c->n_acked;
 	o->n_consumed = c->n_consumed;
 	o->n_faults = c->n_faults;

@@ -8,6 +8,7 @@
 #include "tests/sim/faults/retention.h"
 #include "tests/sim/faults/share_faults.h"
 #include "tests/sim/faults/slow_links.h"
+#include "tests/sim/faults/tiering.h"
 #include "tests/sim/settings.h"
 
 #define DOWN_US_MAX 3000000
@@ -72,6 +73,10 @@ static const struct {
 	[FAULT_SHARE_STALL] = { "share-stall", share_faults_draw },
 	[FAULT_SHARE_LEAVE] = { "share-leave", share_faults_draw },
 	[FAULT_SHARE_RESET] = { "share-reset", share_faults_draw },
+	[FAULT_STORE_FAIL] = { "store-fail", tiering_draw_fault },
+	[FAULT_STORE_SLOW] = { "store-slow", tiering_draw_fault },
+	[FAULT_STORE_CRASH] = { "store-crash", tiering_draw_fault },
+	[FAULT_TIER_CONFIG] = { "tier-config", tiering_draw_fault },
 };
 
 const char *fault_name(enum fault_kind kind)
@@ -261,6 +266,8 @@ static bool has_victims(const struct swarm *s, int kind)
 {
 	if (kind >= FAULT_SHARE_KILL && kind <= FAULT_SHARE_RESET)
 		return s->share_consumers > 0;
+	if (kind >= FAULT_STORE_FAIL && kind <= FAULT_TIER_CONFIG)
+		return s->is_tiered;
 	if (kind == FAULT_FALL || kind == FAULT_DOZE)
 		return s->writers > 0;
 	return kind < FAULT_DIE || kind >= FAULT_DARK || s->members > 0;

@@ -52,6 +52,10 @@ enum fault_kind {
 	FAULT_UNPLUG, /* a broker runs without a log directory for for_us: see unplug.h */
 	FAULT_LOOKUP,  /* node's name lookups take n us */
 	FAULT_DISTANT, /* round trips between node and all others take n us longer */
+	FAULT_STORE_FAIL,  /* calls fail: n & 1 of all brokers, else node's; n & 2 all, else some */
+	FAULT_STORE_SLOW,  /* node's jobs wait up to n us before and after they use the store */
+	FAULT_STORE_CRASH, /* a broker is killed after one of the next writes to the store, by n */
+	FAULT_TIER_CONFIG, /* tiering is switched on, stopped or switched off, by n */
 	FAULT_KINDS
 };
 

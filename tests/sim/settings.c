@@ -53,6 +53,8 @@ static const struct field fields[] = {
 	  "yes: brokers and controllers have a cluster.secret.file" },
 	{ "balancer", FIELD_FLAG, AT(has_balancer), 0, 1,
 	  "yes: balancer.mode=auto, with short times and small thresholds (no)" },
+	{ "tiered", FIELD_FLAG, AT(is_tiered), 0, 1,
+	  "yes: tiered storage, with a short local retention (no)" },
 	{ "heartbeat", FIELD_MS, AT(heartbeat_ms), 10, 60000, "broker.heartbeat.interval.ms" },
 	{ "session", FIELD_MS, AT(session_ms), 100, INT32_MAX, "broker.session.timeout.ms" },
 	{ "patience", FIELD_MS, AT(patience_ms), 10, 60000, "controller.quorum.fetch.timeout.ms" },
@@ -188,6 +190,14 @@ static const struct field fields[] = {
 	  "share consumers that leave their group, and come back" },
 	{ "share-reset-rate", FIELD_RATE, RATE(FAULT_SHARE_RESET), 0, 0,
 	  "share groups whose offsets are reset or deleted" },
+	{ "store-fail-rate", FIELD_RATE, RATE(FAULT_STORE_FAIL), 0, 0,
+	  "with --tiered: outages of the store; failed writes may complete later" },
+	{ "store-slow-rate", FIELD_RATE, RATE(FAULT_STORE_SLOW), 0, 0,
+	  "with --tiered: brokers whose requests to the store take up to 2 s" },
+	{ "store-crash-rate", FIELD_RATE, RATE(FAULT_STORE_CRASH), 0, 0,
+	  "with --tiered: brokers that are killed between two writes to the store" },
+	{ "tier-config-rate", FIELD_RATE, RATE(FAULT_TIER_CONFIG), 0, 0,
+	  "with --tiered: topics whose tiering is switched on, stopped or switched off" },
 	/* the weather */
 	{ "latency", FIELD_US, AT(latency_us), 0, HOUR_US, "network latency" },
 	{ "jitter", FIELD_US, AT(jitter_us), 0, HOUR_US, "random extra network latency" },
@@ -379,6 +389,8 @@ static void fit(struct swarm *s, const struct setting *v, int n)
 		s->is_unclean = false;
 	if (s->is_unclean)
 		s->writers = s->keys = 0;
+	if (s->is_tiered && !has(v, n, "keys"))
+		s->keys = 0;
 	if (!has(v, n, "txn-ids"))
 		lower(&s->txn_ids, s->writers > 1 ? s->writers : 1);
 	if (has(v, n, "keys") && s->keys > 0 && !has(v, n, "roll"))
@@ -416,6 +428,8 @@ bool settings_apply(struct swarm *s, const struct setting *v, int n, char *why, 
 			 s->brokers);
 	else if (s->min_isr > s->rf)
 		snprintf(why, cap, "--min-isr %d is more than the %d replicas", s->min_isr, s->rf);
+	else if (s->is_tiered && s->keys > 0)
+		snprintf(why, cap, "--keys needs --tiered no: compacted topics are not tiered");
 	else if (sets_cleanup_policy(s))
 		snprintf(why, cap,
 			 "cleanup.policy cannot be set: --keys N compacts the topics, and gives "

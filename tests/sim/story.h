@@ -10,6 +10,8 @@ struct outcome { /* of a run; in memory that its process shares with the one tha
 	char message[400];
 	int64_t n_acked, n_consumed, n_faults, virtual_us;
 	int64_t n_balancer_moves;
+	bool is_tiered;
+	int64_t n_uploads, n_downloads, n_removes; /* of remote segments */
 	int64_t n_spared; /* faults that were left out: more than the cluster is meant to survive */
 	bool is_unclean;  /* nothing is said of its records */
 	uint64_t hash;

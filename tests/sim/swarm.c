@@ -2,7 +2,9 @@
 
 #include <stdio.h>
 
+#include "tests/sim/check/check_tier.h"
 #include "tests/sim/faults/loans.h"
+#include "tests/sim/faults/tiering.h"
 #include "tests/sim/workload/balancing.h"
 #include "tests/sim/workload/committer.h"
 #include "tests/sim/faults/full_disks.h"
@@ -112,6 +114,7 @@ void swarm_draw(struct swarm *s, uint64_t seed)
 	full_disks_draw(s, seed);
 	slow_links_draw_swarm(s, seed);
 	share_faults_draw_swarm(s, seed);
+	tiering_draw_swarm(s, seed);
 }
 
 /* A stream of its own: the number of controllers, and moves, change nothing else. */
@@ -460,6 +463,7 @@ struct cluster *swarm_build(const struct swarm *s)
 	w->after = after_event;
 	w->arg = c;
 	balancing_set_up(s, c);
+	tiering_set_up(s, c);
 	return c;
 }
 
@@ -506,6 +510,7 @@ static void come_to_rest(const struct swarm *s, struct cluster *c)
 {
 	struct rest rest;
 
+	check_await_uploads(c, s->liveness_us);
 	(void)consumer_new(c, "fresh");
 	if (s->writers > 0)
 		(void)committed_reader_new(c, "last", true);
@@ -548,4 +553,6 @@ void swarm_run(const struct swarm *s, const struct schedule *faults, struct clus
 	health_watch_await_all_clear(c);
 	come_to_rest(s, c);
 	check_end(c);
+	if (s->is_tiered)
+		check_await_cleanup(c, s->liveness_us);
 }

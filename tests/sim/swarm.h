@@ -21,6 +21,7 @@ struct swarm {
 	int64_t operate_us;     /* between changes of topics; 0: none */
 	bool has_passing;       /* one topic more, deleted and created again and again */
 	bool has_balancer;      /* balancer.mode=auto; never drawn */
+	bool is_tiered;         /* the brokers have an object store; never drawn */
 	bool has_secret;        /* the nodes know each other by it */
 	int64_t safety_us, liveness_us;
 	bool is_unclean;

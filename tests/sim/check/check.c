@@ -9,6 +9,7 @@
 #include "broker/log/journal/log_journal.h"
 #include "broker/shard/replication/stream_priv.h"
 #include "broker/shard/serve/read.h"
+#include "tests/sim/check/check_tier.h"
 #include "tests/sim/workload/table.h"
 
 #define DETAIL_BYTES 300
@@ -118,8 +119,11 @@ static void check_sleepers(const struct spot *s)
 static void check_change(struct spot *s)
 {
 	check_marks(s);
-	check_retention(s);
+	if (!cluster_may_tier(s->c, s->topic))
+		check_retention(s);
 	check_log(s);
+	if (cluster_may_tier(s->c, s->topic))
+		check_local_start(s);
 	if (s->p->replica.role == REPLICA_LEADER)
 		check_leader(s);
 	else
@@ -286,7 +290,7 @@ static void check_cut(const struct spot *s, int64_t start, int64_t end)
 {
 	const struct view *v = s->view;
 
-	if (end < v->verified && v->verified > s->truth->log_start && !s->topic->is_unclean &&
+	if (end < v->verified && v->verified > s->truth->local_start && !s->topic->is_unclean &&
 	    !is_fetched_anew(s, start, end))
 		spot_broken(s, 11, "cut from %lld to %lld, committed there is %lld",
 			    (long long)v->log_end, (long long)end, (long long)v->verified);
@@ -345,7 +349,8 @@ static void check_leader(struct spot *s)
 	if (r->leader_epoch > truth->newest_epoch) {
 		truth->newest_epoch = r->leader_epoch;
 		if (s->topic->is_unclean) { /* what this leader has is the truth from now on */
-			truth->high_watermark = truth->n = truth->log_start = r->log_start;
+			truth->high_watermark = truth->n = truth->local_start = r->log_start;
+			truth->log_start = spot_get_start(s);
 			truth->base = i64_min(truth->base, truth->n);
 			if (truth->n - truth->base > truth->cap) /* the last one began far below */
 				truth->base = truth->n;
@@ -357,10 +362,11 @@ static void check_leader(struct spot *s)
 		spot_broken(s, 6, "the leader's log ends at %lld, committed is %lld",
 			    (long long)r->log_end, (long long)truth->high_watermark);
 	if (r->leader_epoch == truth->newest_epoch || !s->topic->is_unclean) { /* 3 */
-		truth->log_start = i64_max(truth->log_start, r->log_start);
+		truth->log_start = i64_max(truth->log_start, spot_get_start(s));
+		truth->local_start = i64_max(truth->local_start, r->log_start);
 		truth->high_watermark = i64_max(truth->high_watermark, r->high_watermark);
 	}
-	truth->highest_start = i64_max(truth->highest_start, r->log_start);
+	truth->highest_start = i64_max(truth->highest_start, spot_get_start(s));
 	check_leader_knows(s);
 	check_advance(s);
 	if (truth->high_watermark > committed)

@@ -120,7 +120,7 @@ static bool is_epoch_known(const struct spot *s, const struct batch *b)
 
 	if (epoch_cache_at(c, b->base_offset) == b->leader_epoch)
 		return true;
-	return b->base_offset < s->truth->log_start ||
+	return b->base_offset < s->truth->local_start ||
 	       (c->n > 0 && b->base_offset < c->v[0].start_offset &&
 		b->leader_epoch <= c->v[0].epoch);
 }
@@ -168,6 +168,8 @@ static void check_matching(const struct spot *s, const struct batch *b)
 	if (known >> 32 && before && known >> 32 != before)
 		spot_broken(s, 4, "what comes before the batch of epoch %d at %lld is another one",
 			    b->leader_epoch, (long long)b->base_offset);
+	if (!known)
+		s->truth->appended_bytes += b->size;
 	if (!known || (before && !(known >> 32)))
 		map_put(&s->truth->matching, key, (void *)(uintptr_t)(before << 32 | b->crc | 1));
 }
@@ -209,7 +211,7 @@ void check_reopened(struct spot *s)
 	kept = i64_min(kept, old.log_end - old.n_cut);
 	if (old.is_harmed) /* it may have failed half way through a truncation */
 		kept = s->truth->is_unclean ? 0 : i64_min(kept, old.high_watermark);
-	if (old.is_harmed && old.log_end <= s->truth->log_start) /* or beginning anew up there */
+	if (old.is_harmed && old.log_end <= s->truth->local_start) /* or beginning anew up there */
 		kept = 0;
 	if (old.is_rotten)
 		kept = 0;
@@ -358,6 +360,7 @@ void check_write_down(struct spot *s, int64_t base_offset)
 				  .epoch = b.leader_epoch,
 				  .base_offset = b.base_offset,
 				  .timestamp_ms = r.timestamp_ms,
+				  .batch_bytes = (int32_t)b.size,
 				  .is_marker = b.attributes & BATCH_CONTROL };
 
 		ASSERT(s->topic->is_internal || f.is_marker || r.value.n >= sizeof(f.value) ||

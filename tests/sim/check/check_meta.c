@@ -5,7 +5,7 @@
  * hold between two neighbours is checked as far as first and last can tell. */
 #include "common/base/text.h"
 #include "tests/lib/image_compare.h"
-#include "tests/sim/check/check.h"
+#include "tests/sim/check/check_tier.h"
 
 static void check_offset(struct cluster *, struct image *);
 static void keep_decided(struct cluster *, struct image *);
@@ -61,7 +61,7 @@ static void check_offset(struct cluster *c, struct image *image)
 
 static void keep_decided(struct cluster *c, struct image *image)
 {
-	struct image **kept = &c->history[image->offset % SIM_IMAGES];
+	struct image **kept = &c->history[image->offset % SIM_IMAGES], *before = c->decided;
 
 	for (int t = 0; t < c->n_topics; t++) {
 		const struct image_topic *topic =
@@ -74,9 +74,10 @@ static void keep_decided(struct cluster *c, struct image *image)
 		c->topic[t].id = topic->id;
 		c->topic[t].n_partitions = i32_min(topic->n_partitions, SIM_PARTITIONS_MAX);
 	}
-	image_put(c->decided);
 	c->decided = image_clone(image);
 	c->decided->offset = image->offset;
+	check_tier_decisions(c, before);
+	image_put(before);
 	image_put(*kept);
 	*kept = image_get(c->decided);
 }

@@ -97,6 +97,12 @@ static const struct rule rules[] = {
 	{ 91, "a shard uses only cached pages, and neither syncs nor changes a directory" },
 	{ 92, "health does not say ok while requests fail for 10 s" },
 	{ 93, "health says ok within 30 s after the faults" },
+	/* tiered storage: check_tier.c, check_bucket.c */
+	{ 94, "no record within retention is missing from both tiers" },
+	{ 95, "a remote segment exists, and equals the committed log and its transactions" },
+	{ 96, "no key is written with two contents" },
+	{ 97, "the metadata names every object in the store" },
+	{ 98, "without faults, uploads, retention and the deletion of garbage catch up" },
 };
 
 const struct rule *rule_find(int number)

@@ -14,6 +14,7 @@ struct fact { /* of one committed offset */
 	int32_t epoch;       /* likewise */
 	int64_t base_offset; /* likewise; UNSEEN: deleted before anybody looked */
 	int64_t timestamp_ms;
+	int32_t batch_bytes;
 	int32_t txn; /* of the truth's: it belongs to it, or ends it; -1: none */
 	bool is_marker;
 };
@@ -57,6 +58,7 @@ struct truth {
 	int64_t high_watermark; /* the highest of any leader */
 	int64_t log_start;      /* likewise; what is below may be gone */
 	int64_t highest_start;  /* the same, but an unclean leader does not lower it */
+	int64_t local_start;    /* as log_start, but of the local tier alone */
 	int32_t newest_epoch;   /* of any leader seen */
 	int8_t leader_of[SIM_EPOCHS_MAX];
 	struct view views[SIM_BROKERS_MAX];
@@ -73,6 +75,11 @@ struct truth {
 	int32_t lag_epoch;
 	struct promise *open; /* acknowledged by a leader whose log was gone a moment later */
 	int64_t n_open, cap_open;
+	/* check_tier.c */
+	int64_t strictest_ms, strictest_bytes; /* the lowest retention that the topic ever had */
+	int64_t appended_bytes;                /* of all batches, committed or not */
+	int64_t switched_off_end;              /* the highest end of a remote log that was closed */
+	uint64_t newest_segment_id;
 };
 
 static inline struct fact *truth_at(const struct truth *t, int64_t offset)

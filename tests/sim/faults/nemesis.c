@@ -18,6 +18,7 @@
 #include "tests/sim/faults/share_faults.h"
 #include "tests/sim/faults/slow_links.h"
 #include "tests/sim/faults/strike.h"
+#include "tests/sim/faults/tiering.h"
 #include "tests/sim/workload/share_consumer.h"
 #include "tests/sim/workload/voters.h"
 #include "tests/sim/workload/txn_client.h"
@@ -77,6 +78,10 @@ static strikes *const by_kind[FAULT_KINDS] = {
 	[FAULT_SHARE_STALL] = pause_it,
 	[FAULT_SHARE_LEAVE] = share_faults_dismiss,
 	[FAULT_SHARE_RESET] = share_faults_reset,
+	[FAULT_STORE_FAIL] = tiering_fail_store,
+	[FAULT_STORE_SLOW] = tiering_slow_store,
+	[FAULT_STORE_CRASH] = tiering_crash_writer,
+	[FAULT_TIER_CONFIG] = tiering_change_configs,
 };
 
 static struct nemesis *nemesis_of_run(void)
@@ -685,6 +690,7 @@ void nemesis_heal(struct cluster *c)
 				mend(w->machine[a], w->machine[b]);
 		}
 	unplug_heal(c);
+	tiering_heal(c);
 	for (int i = 0; i < c->n_controllers; i++)
 		heal_node(c->controllers[i]);
 	for (int i = 0; i < c->n_brokers; i++)

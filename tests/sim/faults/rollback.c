@@ -249,6 +249,8 @@ static void try_restore(void *arg, void *unused)
 		return;
 	}
 	r->nemesis->is_suspended = true;
+	if (c->world->bucket)
+		c->world->bucket->writes_to_crash = 0;
 	if (is_ready && !has_changed) { /* a new term is a change */
 		struct sim_node *active = cluster_active(c);
 

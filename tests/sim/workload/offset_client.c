@@ -22,6 +22,7 @@ struct asker {
 	bool is_asking;
 	int topic, partition, broker;
 	int64_t timestamp;
+	int64_t local_start; /* when the request was sent */
 	int32_t epoch, newest; /* asked for, and the leader's */
 };
 
@@ -97,6 +98,7 @@ static void ask_offset(struct asker *a)
 	a->timestamp = kinds[prng_below(p, ARRAY_LEN(kinds))];
 	if (a->timestamp >= 0)
 		a->timestamp -= (int64_t)prng_below(p, 5000);
+	a->local_start = a->client.cluster->topic[a->topic].truth[a->partition].local_start;
 	schema_init(&list_offsets_request_schema, &q);
 	schema_init(&list_offsets_request_topic_schema, &topic);
 	schema_init(&list_offsets_request_partition_schema, &part);
@@ -151,6 +153,19 @@ static const struct truth *truth_for(const struct asker *a, enum err e, int16_t 
 	return &t->truth[a->partition];
 }
 
+/* check_log.c compares only the local indexes with a scan. */
+static void check_first_at_time(const struct asker *a, const struct truth *truth, int64_t found)
+{
+	int64_t end = found < 0 ? a->local_start : i64_min(found, truth->n);
+
+	for (int64_t at = truth->log_start; at < end; at++)
+		if (!truth_at(truth, at)->is_marker &&
+		    truth_at(truth, at)->timestamp_ms >= a->timestamp)
+			rule_broken(53, "%s-%d: offset %lld reaches the time %lld; found is %lld",
+				    a->client.cluster->topic[a->topic].name, a->partition,
+				    (long long)at, (long long)a->timestamp, (long long)found);
+}
+
 static void on_offset(void *arg, enum err e, const void *reply)
 {
 	struct asker *a = arg;
@@ -175,6 +190,8 @@ static void on_offset(void *arg, enum err e, const void *reply)
 		rule_broken(53, "%s-%d: asked for the time %lld, answered %lld of %lld", name,
 			    a->partition, (long long)a->timestamp, (long long)p->offset,
 			    (long long)p->timestamp);
+	if (a->timestamp >= 0 && a->client.cluster->world->bucket)
+		check_first_at_time(a, truth, p->offset);
 }
 
 /* What comes before the end is of that epoch or an older one, what comes at it of a newer one; the

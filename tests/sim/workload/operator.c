@@ -172,6 +172,8 @@ static void delete_records(struct operator* o)
 	o->offset = any(o, 3) == 0 ? -1
 				   : truth->log_start +
 					     any(o, truth->high_watermark - truth->log_start + 1);
+	t->trims[o->partition].offset = i64_max(t->trims[o->partition].offset, o->offset);
+	t->trims[o->partition].n_unbounded += o->offset < 0;
 	schema_init(&delete_records_request_schema, &q);
 	schema_init(&delete_records_request_topic_schema, &topic);
 	schema_init(&delete_records_request_partition_schema, &part);
@@ -191,11 +193,16 @@ static void delete_records(struct operator* o)
 static void on_records_deleted(void *arg, enum err e, const void *reply)
 {
 	struct operator* o = arg;
-	const struct sim_topic *t = &o->client.cluster->topic[o->topic];
+	struct sim_topic *t = &o->client.cluster->topic[o->topic];
+	struct sim_trims *trims = &t->trims[o->partition];
 	const struct delete_records_response *r = reply;
 
 	o->is_asking = false;
 	client_refresh(&o->client);
+	if (!e && o->offset < 0 && !t->is_unclean && !t->truth[o->partition].may_lag) {
+		trims->offset = i64_max(trims->offset, t->truth[o->partition].high_watermark);
+		trims->n_unbounded--;
+	}
 	if (e || r->topics[0].partitions[0].error_code != KERR_NONE || t->is_unclean)
 		return;
 	if (r->topics[0].partitions[0].low_watermark < o->offset)

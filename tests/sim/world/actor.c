@@ -258,6 +258,13 @@ static bool uses_disk(const struct job *j, int disk)
 	return disk == DISK_NONE || j->disk == disk;
 }
 
+static int64_t draw_store_delay(struct machine *m, const struct job *j)
+{
+	if (j->priority != JOB_UPLOAD && j->priority != JOB_DOWNLOAD)
+		return 0;
+	return (int64_t)world_chance(m->world, STREAM_NET, (uint64_t)m->store_us);
+}
+
 /* On a thread of the pool: not within any actor's turn. */
 static void on_job(void *x, void *unused)
 {
@@ -270,7 +277,9 @@ static void on_job(void *x, void *unused)
 	j->work(j);
 	j->mail.fn = job_done;
 	home->machine->n_mail++;
-	machine_at(home->machine, home->machine->world->now_us + 1, on_mail, home, &j->mail);
+	machine_at(home->machine,
+		   home->machine->world->now_us + 1 + draw_store_delay(home->machine, j), on_mail,
+		   home, &j->mail);
 }
 
 static void sim_submit(struct env *e, struct job *j)
@@ -279,11 +288,11 @@ static void sim_submit(struct env *e, struct job *j)
 	struct world *w = m->world;
 	uint64_t us_max =
 		(uint64_t)(w->job_us_max + (uses_disk(j, m->slow_disk) ? m->job_us_more : 0));
+	int64_t from_us = w->now_us + 1 + draw_store_delay(m, j);
 
 	j->home = e;
 	m->n_jobs++;
-	machine_at(m, w->now_us + 1 + (int64_t)world_chance(w, STREAM_DISK, us_max), on_job, j,
-		   NULL);
+	machine_at(m, from_us + (int64_t)world_chance(w, STREAM_DISK, us_max), on_job, j, NULL);
 }
 
 /* Only main functions stop an actor's loop, and those stay outside. */

@@ -144,6 +144,7 @@ void cluster_begin_again(struct sim_topic *t, struct uuid id)
 static void truth_init(struct truth *truth, bool is_unclean)
 {
 	*truth = (struct truth){ .newest_epoch = -1, .is_unclean = is_unclean };
+	truth->strictest_ms = truth->strictest_bytes = INT64_MAX;
 	memset(truth->leader_of, -1, sizeof(truth->leader_of));
 	map_init(&truth->producers, 1);
 	map_init(&truth->matching, 1);
@@ -152,7 +153,7 @@ static void truth_init(struct truth *truth, bool is_unclean)
 void truth_begin(struct truth *truth, int64_t offset)
 {
 	truth->base = truth->n = truth->high_watermark = truth->log_start = offset;
-	truth->highest_start = offset;
+	truth->highest_start = truth->local_start = offset;
 }
 
 static void truth_fini(struct truth *truth)

@@ -8,6 +8,7 @@
 #include "common/meta/image.h"
 #include "common/wire/batch.h"
 #include "common/wire/codec.h"
+#include "tests/sim/world/bucket.h"
 #include "tests/sim/world/node.h"
 #include "tests/sim/story.h"
 #include "tests/sim/check/truth.h"
@@ -28,12 +29,16 @@
 	(11 + SIM_PRODUCERS_MAX + SIM_MEMBERS_MAX + SIM_WRITERS_MAX + SIM_SHARE_CONSUMERS_MAX)
 #define SIM_IDS_MAX 256
 #define SIM_IMAGES 64
-#define SIM_CONF_MAX 8
+#define SIM_CONF_MAX 12
 #define SIM_SHARE_STATE_TOPIC "__share_group_state"
 
 enum { EXIT_CRASH = 127, EXIT_LIVENESS = 128, EXIT_SAFETY = 129 };
 
 struct cluster;
+struct sim_trims { /* DeleteRecords requests that were sent to a partition */
+	int64_t offset;  /* the highest */
+	int n_unbounded; /* up to a high watermark that is not known */
+};
 struct sim_topic {
 	char name[24];
 	struct uuid id; /* zero until the controller made it */
@@ -48,6 +53,7 @@ struct sim_topic {
 	const char *const *conf; /* NAME=VALUE up to a NULL; NULL: the cluster's topic_conf */
 	void (*on_committed)(struct cluster *, const struct record *); /* may be NULL */
 	struct truth truth[SIM_PARTITIONS_MAX];
+	struct sim_trims trims[SIM_PARTITIONS_MAX];
 	struct sim_topic *past; /* of the same name, deleted; the newest first */
 };
 
@@ -84,6 +90,8 @@ struct cluster {
 	bool is_at_rest;  /* nothing may grow */
 	int64_t n_acked, n_consumed, n_refused, n_faults, n_spared;
 	int64_t n_balancer_moves; /* reassignments that it began */
+	int64_t n_uploads;        /* remote segments that were committed */
+	char bucket_folder[CLUSTER_ID_TEXT];
 	struct uuid *gone; /* ids of deleted topics */
 	int n_gone;
 	struct image *decided; /* the newest committed state seen */

@@ -6,6 +6,7 @@
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "tests/sim/check/rules.h"
+#include "tests/sim/world/bucket.h"
 
 #define WHY_BYTES 512
 #define EXIT_POLL_US 1000
@@ -166,6 +167,9 @@ static void start_broker(void *x, void *unused)
 	ASSERT(!e);
 	for (int i = 0; i < n->machine->n_actors; i++)
 		env[i] = &n->machine->actor[i].env;
+	if (n->machine->world->bucket)
+		n->broker->broker.object_store =
+			bucket_connect(n->machine->world->bucket, n->machine);
 	n->broker->broker.failed = on_failed;
 	n->broker->broker.failed_arg = n;
 	n->broker->watchdog_env = &n->machine->actor[n->machine->n_actors - 1].env;

@@ -8,7 +8,7 @@
 #include "controller/server/boot.h"
 #include "tests/sim/world/world.h"
 
-#define NODE_OPTIONS_MAX 64
+#define NODE_OPTIONS_MAX 80
 #define SIM_LOG_DIRS_MAX 3
 #define KAFKA_PORT 9092
 #define CONTROLLER_PORT 9093

@@ -23,6 +23,7 @@
 
 struct world;
 struct machine;
+struct bucket;
 struct disk;
 struct packet;
 
@@ -73,6 +74,7 @@ struct machine {
 	int64_t wall_skew_ms;
 	int64_t turn_us_max;       /* how long an actor may take to notice */
 	int64_t job_us_more;       /* its device is slow: a job may wait so much longer */
+	int64_t store_us;          /* the most that a job waits before and after using the store */
 	int64_t hung_until_us;     /* its device does not answer: no job ends before */
 	int slow_disk, hung_disk;  /* the job->disk that these two apply to; DISK_NONE: all */
 	const char *frozen_device; /* "/data": writes to it block during the hang; NULL: none */
@@ -113,6 +115,7 @@ struct world {
 	 * come after it, until net_heal (scene_hold.c). */
 	bool (*is_held)(void *held_arg, const struct conn *, const struct packet *);
 	void *held_arg;
+	struct bucket *bucket; /* NULL: the brokers have no object store */
 };
 
 struct world *world_new(uint64_t seed);

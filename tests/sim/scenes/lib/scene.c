@@ -1,4 +1,5 @@
 /* scene.c - sets up the cluster and the clients with which a scene begins. */
+#include "tests/sim/faults/tiering.h"
 #include "tests/sim/scenes/lib/scene_group.h"
 #include "tests/sim/scenes/lib/stage.h"
 
@@ -34,6 +35,8 @@ void open_stage(struct stage *s, const struct staging *how)
 	c->n_brokers = how->brokers ? how->brokers : 3;
 	for (int i = 0; i < c->n_brokers; i++)
 		c->broker[i] = add_broker(s, i, how);
+	if (how->has_store)
+		tiering_add_store(c, 50, 8000, 20000);
 	c->world->after = after_event;
 	c->world->arg = c;
 	cluster_start_all(c);

@@ -31,6 +31,7 @@ struct staging { /* 0: the usual */
 	int64_t session_ms, grace_ms;
 	int64_t roll_ms, retention_ms; /* usual: one segment, kept for ever */
 	bool has_share_groups;         /* with the options that scene_share.h describes */
+	bool has_store;                /* for tiered storage; the trash keeps for 20 s */
 	bool is_retained_by_files;     /* the topic has no retention.ms of its own */
 };
 enum held {
@@ -49,7 +50,7 @@ extern const struct scene recovery_scenes[], min_isr_scenes[], election_scenes[]
 	power_scenes[], restore_scenes[], offset_scenes[], clock_scenes[], full_disk_scenes[];
 extern const struct scene history_scenes[], isolation_scenes[], share_scenes[], load_scenes[],
 	journal_scenes[], missing_dir_scenes[], health_scenes[], stream_scenes[],
-	sparse_scenes[];
+	sparse_scenes[], tier_scenes[];
 
 bool scene_is(const char *name); /* one of them, "@7" or not behind it */
 void scene_play(const char *name, bool is_loud);

@@ -26,7 +26,7 @@ static const struct scene *const tables[] = {
 	share_scenes,      load_scenes,       journal_scenes,      missing_dir_scenes,
 	health_scenes,     slow_scenes,       housekeeping_scenes, task_scenes,
 	slow_disk_scenes,  cold_read_scenes,  discard_scenes,      append_scenes,
-	stream_scenes,     sparse_scenes,
+	stream_scenes,     sparse_scenes,     tier_scenes,
 };
 
 static bool play_in(uint64_t seed, int step, const struct scene *, bool is_loud);
@@ -67,7 +67,8 @@ static uint64_t count_worlds(const struct scene *scene)
 {
 	bool is_costly = is_in_table(scene, mirror_scenes) || is_in_table(scene, journal_scenes) ||
 			 is_in_table(scene, slow_scenes) || is_in_table(scene, task_scenes) ||
-			 is_in_table(scene, slow_disk_scenes) || is_in_table(scene, discard_scenes);
+			 is_in_table(scene, slow_disk_scenes) ||
+			 is_in_table(scene, discard_scenes) || is_in_table(scene, tier_scenes);
 
 	return is_costly ? FEW_WORLDS : WORLDS;
 }

@@ -334,6 +334,7 @@ void begin_delete_below(struct stage *s, int64_t offset)
 		   (long long)offset);
 	s->is_done = false;
 	s->asked = offset;
+	s->topic->trims[0].offset = i64_max(s->topic->trims[0].offset, offset);
 	actor_do(&s->prompt.machine->actor[0], delete_now, s, NULL);
 }
 
