@@ -146,6 +146,20 @@ static void complain(const struct sim_node *n, const char *why)
 		  F_Z("why", why));
 }
 
+static enum err open_bucket(const struct store_conf *conf, struct store **out, struct text *why)
+{
+	const struct boot *boot = CONTAINER_OF(out, struct boot, broker.object_store);
+	struct machine *m = actor_of(boot->watchdog_env)->machine;
+
+	(void)conf;
+	if (!m->world->bucket) {
+		text_printf(why, "the simulator has a store only with --tiered yes");
+		return ERR_INVALID;
+	}
+	*out = bucket_connect(m->world->bucket, m);
+	return ERR_OK;
+}
+
 static void start_broker(void *x, void *unused)
 {
 	struct sim_node *n = x;
@@ -167,9 +181,7 @@ static void start_broker(void *x, void *unused)
 	ASSERT(!e);
 	for (int i = 0; i < n->machine->n_actors; i++)
 		env[i] = &n->machine->actor[i].env;
-	if (n->machine->world->bucket)
-		n->broker->broker.object_store =
-			bucket_connect(n->machine->world->bucket, n->machine);
+	n->broker->open_store = open_bucket;
 	n->broker->broker.failed = on_failed;
 	n->broker->broker.failed_arg = n;
 	n->broker->watchdog_env = &n->machine->actor[n->machine->n_actors - 1].env;
