@@ -41,6 +41,9 @@ must_check enum err plog_locate(struct plog *, int64_t offset, int64_t bound, in
 void plog_walk_span(const struct plog *, const struct plog_read *, struct log_walk *);
 
 /* Lookups, like those of log.h. */
+/* plog_read for a job that reads the span itself: its bytes are not loaded. */
+must_check enum err plog_find_span(struct plog *, int64_t offset, int64_t bound, int64_t max_bytes,
+				   struct plog_read *);
 /* Of the first batch that reaches `offset`; its `at` is NULL.  ERR_NOT_FOUND: there is none. */
 must_check enum err plog_read_header(struct plog *, int64_t offset, struct batch *);
 /* After it has succeeded, the ages of all segments are known without a read. */
@@ -67,3 +70,8 @@ void log_snapshot_merge(struct log_snapshot *, struct plog *);
 must_check enum err log_snapshot_use(const struct log_snapshot *, struct plog *,
 				     struct log_lookup *, const struct log_lookup *done);
 void log_snapshot_free(struct log_snapshot *); /* after the merge; NULL is fine */
+
+struct log_walk;
+/* Searches the walk's batch, from an offset on.  Sets the result only if its offset is -1. */
+must_check enum err plog_find_time_in_batch(const struct log_walk *, int64_t timestamp_ms,
+					    int64_t from, struct plog_time *);
