@@ -83,7 +83,7 @@ void tiering_set_up(const struct swarm *s, struct cluster *c)
 	prng_seed(p, s->seed ^ 0x71e25e7);
 	drawn_task_ms = DRAW(p, task_ms);
 	/* A majority of clocks may jump from half an hour behind to half an hour ahead. */
-	tiering_add_store(c, drawn_task_ms, c->has_true_clocks ? 4000 : 2 * HOUR_MS,
+	tiering_add_store(c, drawn_task_ms, c->has_true_clocks ? 10000 : 2 * HOUR_MS,
 			  DRAW(p, trash_ms));
 	for (int i = 0; i < c->n_brokers; i++)
 		sim_node_option(c->broker[i], "remote.log.cache.bytes=%d", DRAW(p, cache_bytes));

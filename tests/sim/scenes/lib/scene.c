@@ -36,7 +36,7 @@ void open_stage(struct stage *s, const struct staging *how)
 	for (int i = 0; i < c->n_brokers; i++)
 		c->broker[i] = add_broker(s, i, how);
 	if (how->has_store)
-		tiering_add_store(c, 50, 8000, 20000);
+		tiering_add_store(c, 50, 10000, 20000);
 	c->world->after = after_event;
 	c->world->arg = c;
 	cluster_start_all(c);
