@@ -2,13 +2,13 @@
 #include "controller/cli/backup/backup_copy.h"
 
 #include "common/base/uuid_pb.h"
+#include "common/meta/remote_log.h"
 #include "common/wire/batch.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/backup/backup_txns.h"
 
 #define FETCH_BYTES (8 << 20)
 #define PARTITION_BYTES (4 << 20)
-#define FILE_BYTES ((int64_t)256 << 20)
 #define COMPACTED_SLACK_BYTES ((int64_t)64 << 20)
 #define RESTARTS_MAX 10
 #define QUIET_MS 5000 /* how long a moment without commits is looked for */
@@ -224,11 +224,12 @@ static int save_batches(struct backup_copy *c, struct copy_task *t, struct str b
 	struct arena *mem = &c->cluster->mem;
 	char path[BACKUP_PATH_BYTES];
 
-	if (!f || f->bytes >= FILE_BYTES ||
+	if (!f || !backup_file_can_grow(c->dir, f) ||
 	    (f->base_offset < p->start_offset && f->generation < c->generation)) {
 		weir__backup_file__init(f = arena_must(mem, sizeof(*f)));
 		f->generation = c->generation;
 		f->base_offset = base_offset;
+		backup_file_begin(c->dir, f);
 		BACKUP_PUSH(mem, p->files, p->n_files, f);
 	}
 	if (!p->last)
@@ -288,6 +289,17 @@ static int take_batches(struct backup_copy *c, struct copy_task *t, const uint8_
 			    base_offset, &last);
 }
 
+static struct str explain_error(const struct backup_copy *c, const struct copy_task *t, int error)
+{
+	const struct remote_log *remote =
+		remote_log_find(c->cluster->view.image, t->task.topic_id, t->task.number);
+
+	if (error == KERR_KAFKA_STORAGE_ERROR && remote && remote->is_open &&
+	    t->saved->end_offset - must_compare(t) < remote->end)
+		return STR("the leader cannot read these records from the cluster's object store");
+	return STR("");
+}
+
 static int take_partition(struct backup_copy *c, struct copy_task *t,
 			  const struct fetch_response_partition *r)
 {
@@ -301,7 +313,8 @@ static int take_partition(struct backup_copy *c, struct copy_task *t,
 		return CLI_OK;
 	}
 	if (r->error_code)
-		return backup_task_failed(c->cluster, &t->task, r->error_code, STR(""));
+		return backup_task_failed(c->cluster, &t->task, r->error_code,
+					  explain_error(c, t, r->error_code));
 	if (must_compare(t)) {
 		if (!view_whole(&b, at, end))
 			return CLI_OK;
