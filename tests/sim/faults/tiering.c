@@ -69,7 +69,7 @@ static void add_topic_config(struct cluster *c, const char *assignment)
 
 void tiering_set_up(const struct swarm *s, struct cluster *c)
 {
-	static const int64_t task_ms[] = { 20, 100, 300 }, trash_ms[] = { 0, 1000, HOUR_MS };
+	static const int64_t task_ms[] = { 20, 100, 300 }, trash_ms[] = { 0, 1000, 30000 };
 	static const int cache_bytes[] = { 1, 100000, 1 << 30 };
 	static const char *const local[] = { "local.retention.ms=1", "local.retention.ms=300",
 					     "local.retention.bytes=5000" };

@@ -159,7 +159,7 @@ static void aborted_records_stay_hidden_in_the_store(struct stage *s)
 {
 	open_tiered(s, (struct staging){ 0 });
 	set_topic_config(s, "local.retention.ms", "1");
-	open_txns(s, &(struct writing){ .timeout_ms = 1000 });
+	open_txns(s, &(struct writing){ .moves = true, .timeout_ms = 1000 });
 	for (int round = 0; round < 3; round++) {
 		wait_in_txn(s, 3000);
 		writer_dies(s, W0);
