@@ -115,8 +115,10 @@ def print_row(label, values, floor_label, floors, target, is_met):
 def run_transfer_round(options):
     with Testbed() as t:
         t.start(options.mb, options)
+        t.c.restart(1)    # the buffers of the fill would hide the growth of its memory
+        t.c.wait_leader("history")
         t.c.create("live", [[1, 2, 3], [2, 3, 1], [3, 1, 2]], balancer_pinned="true")
-        figures = {"rest_ms": t.measure_p99_ms(lambda: time.sleep(options.rest)),
+        figures = {"local_mb_s": t.replay_history(), "rest_ms": t.measure_p99_ms(lambda: time.sleep(options.rest)),
                    "local_replay_ms": t.measure_p99_ms(t.replay_history), "before_mb": t.read_memory_mb("VmRSS"),
                    "upload_ms": t.measure_p99_ms(t.upload_history)}
         t.limit_local_bytes(0)
@@ -138,8 +140,9 @@ def measure_transfer(options):
         print_row(f"produce p99 during {phase}, ms", got[key], "at rest", got["rest_ms"], "at most 2x",
                   lambda value, floor: value <= 2 * floor)
     # The store and the consumer compete with the brokers for this machine's cores.
-    for phase, key in (("a replay without tiering", "local_replay_ms"), ("plain downloads", "download_ms")):
-        print(f"| produce p99 during {phase}, ms | {method.format_spread(got[key])} | | | | for comparison |")
+    for label, key in (("replay without tiering, MB/s", "local_mb_s"), ("produce p99 during that, ms", "local_replay_ms"),
+                       ("produce p99 during plain downloads, ms", "download_ms")):
+        print(f"| {label} | {method.format_spread(got[key])} | | | | for comparison |")
     print_row("the broker's peak memory, MB", got["peak_mb"], "before tiering", got["before_mb"], "at most 64 more",
               lambda value, floor: value <= floor + 64)
 

@@ -1,4 +1,4 @@
-/* s3_test.c - the parts of the S3 store that send nothing.  tests/e2e/object_store.py has the rest. */
+/* s3_test.c - the parts of the S3 store that send nothing. */
 #include <stdlib.h>
 
 #include "common/crypto/md5.h"
