@@ -69,8 +69,10 @@ int64_t local_retention_get_bound(const struct partition *p)
 /* Judged by the metadata, because followers do not see the leader's errors. */
 static bool is_upload_stalled(const struct partition *p, const struct remote_log *remote)
 {
-	return remote->upload_id != 0 &&
-	       env_wall_ms(p->shard->env) - remote->uploaded_ms > STALLED_UPLOAD_MS &&
+	bool is_due = remote->upload_id != 0 || p->conf.remote_copy_lag_ms == 0 ||
+		      p->conf.remote_copy_lag_bytes == 0;
+
+	return is_due && env_wall_ms(p->shard->env) - remote->uploaded_ms > STALLED_UPLOAD_MS &&
 	       plog_bytes_between(p->log, remote->end, plog_end(p->log)) / 2 >
 		       p->conf.segment_bytes;
 }
