@@ -6,11 +6,11 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from history import back_up
+from history import back_up, start
 from lib.clients import producer
 from lib.cluster import expect, expect_eq, main, test, wait_for
 from lib.tier import EARLIEST, LATEST_TIERED, Tiered, get_offset, make_value, read_records, write_records
-from recover import data, lead_alone
+from recover import data
 
 SHORT_TRASH = {"log.trash.retention.ms": 500, "remote.log.abandoned.upload.ms": 500}
 
@@ -133,9 +133,9 @@ def a_damaged_segment_is_not_uploaded():
         c.weir("configs", "set", "topics/t", "remote.storage.enable=true")
         wait_log(c, "is damaged or unreadable")
         expect(join_files(c.list_objects(".log")) == first.read_bytes(), "the store is not the intact segment")
-        c.weir("tier", "verify", c.store_url)
         c.weir("topics", "trim", "t", "--before", str(int(third.stem)), "--yes")
         c.wait_uploaded("t", 30)
+        wait_for(lambda: not second.exists(), 30, "the damaged segment to go")
 
 
 @test
@@ -171,8 +171,9 @@ def recovered_metadata_deletes_no_object():
         shutil.rmtree(data(c, 101))
         shutil.copytree(f"{c.dir}/backup-101", data(c, 101))
         c.weir("quorum", "recover", data(c, 101), "--accept-loss", "--yes")
-        lead_alone(c, 101)
+        start(c, 101)
         wait_log(c, "no object is deleted")
+        get_offset(c, "t", EARLIEST)    # waits for a leader
         c.weir("topics", "trim", "t", "--before", "200", "--yes")
         for n in range(200, 206):    # each takes a copy interval, so the garbage becomes due
             write_records(c, "t", [n])

@@ -6,7 +6,7 @@
  *   task_request.c   requests to the controller
  *   task_queue.c     limits on each kind of work, and the pause while the store fails
  *
- * A callback only records its result and wakes the task. */
+ * A callback records its result and schedules the task; only a step begins work. */
 #pragma once
 #include "broker/shard/base/shard.h"
 #include "broker/shard/serve/cold_read.h"
@@ -37,7 +37,7 @@ struct tier_task {
 	bool is_uploading, is_removing;  /* their jobs are running */
 	struct task_request *request;    /* in flight, or NULL */
 	int64_t sent_version, resend_ms; /* no second request on that version before then */
-	int32_t n_refusals;              /* on that version */
+	int32_t last_code;
 };
 
 struct store_probe {
@@ -85,5 +85,4 @@ void task_drop_removal(struct tier_task *); /* unless its job is running */
 
 /* task_request.c */
 void task_step_request(struct tier_task *, const struct tier_facts *);
-bool task_is_refused(const struct tier_task *, const struct tier_facts *); /* time after time */
 void task_free_request(struct tier_task *);

@@ -8,7 +8,7 @@
 
 #define TIMEOUT_MS 5000
 #define RESEND_MS 500
-#define REFUSALS_MAX 10
+#define RESEND_REFUSED_MS 5000
 #define RESPONSE_BYTES_MAX ((size_t)64 << 10)
 
 _Static_assert((int)TIER_FORGET == (int)WEIR__TIER_ACTION__TIER_FORGET, "the enums are the same");
@@ -21,6 +21,7 @@ struct task_request {
 	uint64_t removed_ids[TIER_DELETE_BATCH];
 	struct str topic; /* in the arena */
 	const char *reason;
+	enum tier_action action;
 };
 
 void task_free_request(struct tier_task *t)
@@ -32,10 +33,31 @@ void task_free_request(struct tier_task *t)
 	task_release_slot(t, WORK_REQUEST);
 }
 
-bool task_is_refused(const struct tier_task *t, const struct tier_facts *f)
+/* The other errors end with the next image or the next controller. */
+static bool is_refusal(int32_t code)
 {
-	return t->n_refusals >= REFUSALS_MAX && t->sent_version == f->remote->version &&
-	       f->mono_ms < t->resend_ms;
+	return code == KERR_INVALID_REQUEST || code == KERR_POLICY_VIOLATION ||
+	       code == KERR_THROTTLING_QUOTA_EXCEEDED || code == KERR_UNSUPPORTED_VERSION;
+}
+
+static void note_refusal(struct tier_task *t, const struct ctl_call *c)
+{
+	int64_t now_ms = env_mono_ms(t->shard->env);
+
+	if (c->code != t->last_code)
+		log_warn("tier", "the controller refuses to change the remote log",
+			 F_STR("topic", t->request->topic), F_I64("partition", t->partition),
+			 F_STR("why", c->message));
+	/* These give their slot up, and let a trim go first. */
+	if (t->request->action == TIER_BEGIN || t->request->action == TIER_COMMIT) {
+		tier_note_failure(&t->state.uploads, now_ms + RESEND_MS);
+		task_cancel_upload(t);
+	} else if (t->request->action == TIER_FORGET) {
+		tier_note_failure(&t->state.deletions, now_ms + RESEND_MS);
+		task_drop_removal(t);
+	} else {
+		t->resend_ms = now_ms + RESEND_REFUSED_MS;
+	}
 }
 
 static void on_response(struct ctl_call *c)
@@ -47,12 +69,10 @@ static void on_response(struct ctl_call *c)
 		log_info("discard", "records removed from the remote log", F_STR("topic", r->topic),
 			 F_I64("partition", t->partition), F_Z("reason", r->reason),
 			 F_I64("to", r->body.offset), F_I64("keep_ms", r->body.keep_ms));
-	if (c->code != KERR_NONE && c->response && t->n_refusals < REFUSALS_MAX &&
-	    ++t->n_refusals == REFUSALS_MAX)
-		log_warn("tier", "the controller refuses to change the remote log",
-			 F_STR("topic", r->topic), F_I64("partition", t->partition),
-			 F_I64("code", c->code), F_STR("why", c->message));
-	t->resend_ms = env_mono_ms(t->shard->env) + RESEND_MS * i64_max(t->n_refusals, 1);
+	t->resend_ms = env_mono_ms(t->shard->env) + RESEND_MS;
+	if (is_refusal(c->code))
+		note_refusal(t, c);
+	t->last_code = c->code;
 	task_free_request(t);
 	task_schedule(t);
 }
@@ -74,6 +94,7 @@ static void fill_action(struct tier_task *t, const struct tier_facts *f, enum ti
 	struct task_request *r = t->request;
 	Weir__AlterTier *m = &r->body;
 
+	r->action = action;
 	m->action = (Weir__TierAction)action;
 	if (action == TIER_OPEN) {
 		m->has_store_id = true;
@@ -100,8 +121,6 @@ static void send_request(struct tier_task *t, const struct tier_facts *f, struct
 	struct task_request *r = t->request = mem_alloc(sizeof(*r));
 	Weir__AlterTier *m = &r->body;
 
-	if (t->sent_version != f->remote->version)
-		t->n_refusals = 0;
 	weir__alter_tier__init(m);
 	m->broker = s->broker->conf->node_id;
 	m->broker_epoch = self ? self->epoch : -1;

@@ -146,10 +146,6 @@ static void check_upload(struct tier_task *t, const struct tier_facts *f)
 		if (u->object.id == get_newest_id(f->remote))
 			tier_note_commit(&t->state, f, u->needed_from);
 		task_cancel_upload(t);
-	} else if (task_is_refused(t, f) && !t->is_uploading &&
-		   (t->slots[WORK_SEGMENT].is_held || t->slots[WORK_CHECKPOINT].is_held)) {
-		tier_note_failure(&t->state.uploads, f->mono_ms);
-		release_upload(t);
 	} else if (!u && f->mono_ms - t->begun_ms > get_upload_time(f) / 2) {
 		t->state.nonce = 0;
 	}
@@ -236,10 +232,7 @@ void task_step_deletion(struct tier_task *t, struct tier_facts *f)
 	if (t->is_removing)
 		return;
 	if (t->removal) {
-		if (task_is_refused(t, f))
-			tier_note_failure(&t->state.deletions, f->mono_ms);
-		else if (remote_log_find_garbage(f->remote, t->removal->ids[0]) >= 0)
-			f->has_deleted = true;
+		f->has_deleted = remote_log_find_garbage(f->remote, t->removal->ids[0]) >= 0;
 		if (f->has_deleted)
 			return;
 		task_drop_removal(t);
