@@ -19,7 +19,7 @@
 
 enum { TAG_KEY = 1, TAG_TRUSTED = 2, DIGEST_BYTES = SHA_DIGEST_LENGTH };
 
-static enum err refuse_damaged(const struct store *s)
+static enum err refuse_damaged(const struct tls_store *s)
 {
 	return store_refuse(s, "is a damaged or truncated JKS file");
 }
@@ -70,7 +70,7 @@ static bool decrypt_key(struct str password, struct str data, uint8_t *plain)
 	return CRYPTO_memcmp(digest, data.at + DIGEST_BYTES + n, DIGEST_BYTES) == 0;
 }
 
-static enum err add_key(struct store *s, struct str data)
+static enum err add_key(struct tls_store *s, struct str data)
 {
 	uint8_t *plain = mem_alloc(data.n);
 	const uint8_t *at = plain;
@@ -89,7 +89,7 @@ static enum err add_key(struct store *s, struct str data)
 	return e;
 }
 
-static enum err read_key(struct store *s, struct str der)
+static enum err read_key(struct tls_store *s, struct str der)
 {
 	const uint8_t *at = (const uint8_t *)der.at;
 	X509_SIG *info = der.n ? d2i_X509_SIG(NULL, &at, (long)der.n) : NULL;
@@ -111,7 +111,8 @@ static enum err read_key(struct store *s, struct str der)
 	return e;
 }
 
-static enum err read_certificate(struct store *s, struct reader *r, uint32_t version, bool is_kept)
+static enum err read_certificate(struct tls_store *s, struct reader *r, uint32_t version,
+				 bool is_kept)
 {
 	const uint8_t *at;
 	struct str der;
@@ -131,7 +132,7 @@ static enum err read_certificate(struct store *s, struct reader *r, uint32_t ver
 }
 
 /* In a trust store Java trusts the first certificate of a key's chain, and not its issuers. */
-static enum err read_entry(struct store *s, struct reader *r, uint32_t version)
+static enum err read_entry(struct tls_store *s, struct reader *r, uint32_t version)
 {
 	uint32_t tag = reader_u32(r), n_certs = 1;
 	enum err e = ERR_OK;
@@ -153,7 +154,7 @@ static enum err read_entry(struct store *s, struct reader *r, uint32_t version)
 }
 
 /* As in Java, the checksum is not verified without a password. */
-enum err store_parse_jks(struct store *s, struct str bytes)
+enum err store_parse_jks(struct tls_store *s, struct str bytes)
 {
 	uint8_t digest[DIGEST_BYTES];
 	uint32_t version, n_entries;

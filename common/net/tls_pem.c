@@ -110,7 +110,7 @@ static BIO *write_strictly(struct block b)
 /* Without this callback OpenSSL would prompt on the terminal. */
 static int give_password(char *to, int cap, int is_writing, void *arg)
 {
-	const struct store *s = arg;
+	const struct tls_store *s = arg;
 	struct str password = s->key_password.n ? s->key_password : s->password;
 
 	(void)is_writing;
@@ -120,7 +120,7 @@ static int give_password(char *to, int cap, int is_writing, void *arg)
 	return (int)password.n;
 }
 
-static enum err refuse_block(const struct store *s, struct block b)
+static enum err refuse_block(const struct tls_store *s, struct block b)
 {
 	store_refuse(s, "has a ");
 	text_shown(s->why, b.label);
@@ -129,7 +129,7 @@ static enum err refuse_block(const struct store *s, struct block b)
 	return ERR_INVALID;
 }
 
-static enum err read_key(struct store *s, struct block b, BIO *in)
+static enum err read_key(struct tls_store *s, struct block b, BIO *in)
 {
 	bool is_encrypted = has_text(b.label, "ENCRYPTED") || has_text(b.body, "DEK-Info:");
 	EVP_PKEY *key;
@@ -144,7 +144,7 @@ static enum err read_key(struct store *s, struct block b, BIO *in)
 }
 
 /* Parameters, public keys and signing requests are often in the same file, and are ignored. */
-static enum err read_block(struct store *s, struct block b)
+static enum err read_block(struct tls_store *s, struct block b)
 {
 	BIO *in = write_strictly(b);
 	void *value = in;
@@ -180,7 +180,7 @@ static bool has_stray_marker(const char *at, const char *end)
 	return false;
 }
 
-static enum err read_blocks(struct store *s, const char *at, const char *end)
+static enum err read_blocks(struct tls_store *s, const char *at, const char *end)
 {
 	enum err e = ERR_OK;
 
@@ -207,7 +207,7 @@ static enum err read_blocks(struct store *s, const char *at, const char *end)
 	return e;
 }
 
-enum err store_parse_pem(struct store *s, struct str bytes)
+enum err store_parse_pem(struct tls_store *s, struct str bytes)
 {
 	char *text = mem_alloc(bytes.n + 1);
 	size_t n = clean_text(bytes, text);

@@ -9,21 +9,22 @@
 
 #define NESTING_MAX 4
 
-static enum err refuse_damaged(const struct store *s)
+static enum err refuse_damaged(const struct tls_store *s)
 {
 	store_refuse(s, "is a damaged PKCS12 file: ");
 	tls_openssl_why(s->why);
 	return ERR_INVALID;
 }
 
-static enum err add_key(struct store *s, const PKCS8_PRIV_KEY_INFO *info)
+static enum err add_key(struct tls_store *s, const PKCS8_PRIV_KEY_INFO *info)
 {
 	EVP_PKEY *key = info ? EVP_PKCS82PKEY(info) : NULL;
 
 	return key ? store_add_key(s, key) : refuse_damaged(s);
 }
 
-static enum err add_encrypted_key(struct store *s, const PKCS12_SAFEBAG *bag, struct str password)
+static enum err add_encrypted_key(struct tls_store *s, const PKCS12_SAFEBAG *bag,
+				  struct str password)
 {
 	PKCS8_PRIV_KEY_INFO *info = PKCS12_decrypt_skey(bag, password.at, (int)password.n);
 	enum err e;
@@ -38,7 +39,7 @@ static enum err add_encrypted_key(struct store *s, const PKCS12_SAFEBAG *bag, st
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): bounded by NESTING_MAX */
-static enum err read_bags(struct store *s, const STACK_OF(PKCS12_SAFEBAG) * bags,
+static enum err read_bags(struct tls_store *s, const STACK_OF(PKCS12_SAFEBAG) * bags,
 			  struct str password, int depth)
 {
 	enum err e = depth > NESTING_MAX ? refuse_damaged(s) : ERR_OK;
@@ -63,7 +64,7 @@ static enum err read_bags(struct store *s, const STACK_OF(PKCS12_SAFEBAG) * bags
 	return e;
 }
 
-static enum err read_safe(struct store *s, PKCS7 *safe, struct str password)
+static enum err read_safe(struct tls_store *s, PKCS7 *safe, struct str password)
 {
 	STACK_OF(PKCS12_SAFEBAG) *bags = NULL;
 	enum err e;
@@ -81,7 +82,7 @@ static enum err read_safe(struct store *s, PKCS7 *safe, struct str password)
 }
 
 /* The format tells an empty password from none, and tools write either. */
-static bool find_password(const struct store *s, PKCS12 *p, struct str *password)
+static bool find_password(const struct tls_store *s, PKCS12 *p, struct str *password)
 {
 	*password = s->password.n ? s->password : STR("");
 	if (!PKCS12_mac_present(p) || PKCS12_verify_mac(p, password->at, (int)password->n) == 1)
@@ -90,7 +91,7 @@ static bool find_password(const struct store *s, PKCS12 *p, struct str *password
 	return s->password.n == 0 && PKCS12_verify_mac(p, NULL, 0) == 1;
 }
 
-enum err store_parse_pkcs12(struct store *s, struct str bytes)
+enum err store_parse_pkcs12(struct tls_store *s, struct str bytes)
 {
 	const uint8_t *at = (const uint8_t *)bytes.at;
 	PKCS12 *p = d2i_PKCS12(NULL, &at, (long)bytes.n);

@@ -16,7 +16,7 @@
 
 /* ---- messages -------------------------------------------------------------------------------- */
 
-enum err store_refuse(const struct store *s, const char *cause)
+enum err store_refuse(const struct tls_store *s, const char *cause)
 {
 	text_str(s->why, str_of(s->option));
 	if (s->file.n > 0)
@@ -25,14 +25,14 @@ enum err store_refuse(const struct store *s, const char *cause)
 	return ERR_INVALID;
 }
 
-enum err store_refuse_format(const struct store *s)
+enum err store_refuse_format(const struct tls_store *s)
 {
 	return store_refuse(s, s->is_crl_file
 				       ? "is not a revocation list in PEM or DER, or it is damaged"
 				       : "is neither PEM, PKCS12 nor JKS, or it is damaged");
 }
 
-enum err store_refuse_password(const struct store *s)
+enum err store_refuse_password(const struct tls_store *s)
 {
 	store_refuse(s, "does not open with its password: ");
 	text_printf(s->why, "ssl.%s.password is %s", s->wants_keys ? "keystore" : "truststore",
@@ -40,7 +40,7 @@ enum err store_refuse_password(const struct store *s)
 	return ERR_INVALID;
 }
 
-enum err store_refuse_key_password(const struct store *s)
+enum err store_refuse_key_password(const struct tls_store *s)
 {
 	return store_refuse(s, s->key_password.n
 				       ? "has a private key that ssl.key.password does not open"
@@ -66,7 +66,7 @@ void store_load_legacy_ciphers(void)
 	pthread_once(&once, load_legacy_provider);
 }
 
-bool store_lacks_cipher(const struct store *s)
+bool store_lacks_cipher(const struct tls_store *s)
 {
 	bool is_unsupported = false;
 
@@ -82,7 +82,7 @@ bool store_lacks_cipher(const struct store *s)
 	return is_unsupported;
 }
 
-enum err store_add_key(struct store *s, EVP_PKEY *key)
+enum err store_add_key(struct tls_store *s, EVP_PKEY *key)
 {
 	if (s->n_keys == STORE_KEYS_MAX) {
 		EVP_PKEY_free(key);
@@ -92,21 +92,21 @@ enum err store_add_key(struct store *s, EVP_PKEY *key)
 	return ERR_OK;
 }
 
-void store_add_cert(struct store *s, X509 *x)
+void store_add_cert(struct tls_store *s, X509 *x)
 {
 	s->certs = s->certs ? s->certs : sk_X509_new_null();
 	ASSERT(sk_X509_push(s->certs, x) > 0);
 }
 
 /* OpenSSL would sort the entries at the first lookup, in the middle of a handshake. */
-void store_add_crl(struct store *s, X509_CRL *crl)
+void store_add_crl(struct tls_store *s, X509_CRL *crl)
 {
 	sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(crl));
 	s->crls = s->crls ? s->crls : sk_X509_CRL_new_null();
 	ASSERT(sk_X509_CRL_push(s->crls, crl) > 0);
 }
 
-void store_add_pkcs7(struct store *s, PKCS7 *p)
+void store_add_pkcs7(struct tls_store *s, PKCS7 *p)
 {
 	PKCS7_SIGNED *bundle = PKCS7_type_is_signed(p) ? p->d.sign : NULL;
 
@@ -119,7 +119,7 @@ void store_add_pkcs7(struct store *s, PKCS7 *p)
 
 /* ---- one file -------------------------------------------------------------------------------- */
 
-static enum err refuse_der(const struct store *s, const char *kind, const char *command)
+static enum err refuse_der(const struct tls_store *s, const char *kind, const char *command)
 {
 	store_refuse(s, "is a ");
 	text_printf(
@@ -150,7 +150,7 @@ static bool is_der_key(const uint8_t *at, const uint8_t *end)
 }
 
 /* Certificates and lists, one after the other; a DER file cannot hold a key and its certificate. */
-static enum err parse_der(struct store *s, struct str bytes)
+static enum err parse_der(struct tls_store *s, struct str bytes)
 {
 	const uint8_t *at = (const uint8_t *)bytes.at, *end = at + bytes.n;
 	void *value;
@@ -173,7 +173,7 @@ static enum err parse_der(struct store *s, struct str bytes)
 }
 
 /* Recognizes the format by its first bytes: files from Java are often named for another one. */
-static enum err parse_file(struct store *s, struct str bytes)
+static enum err parse_file(struct tls_store *s, struct str bytes)
 {
 	enum err e;
 
@@ -196,14 +196,14 @@ static enum err parse_file(struct store *s, struct str bytes)
 	return e == ERR_UNSUPPORTED ? parse_der(s, bytes) : e;
 }
 
-static enum err refuse_unreadable(const struct store *s, const char *cause)
+static enum err refuse_unreadable(const struct tls_store *s, const char *cause)
 {
 	store_refuse(s, "cannot be read: ");
 	text_str(s->why, str_of(cause));
 	return ERR_INVALID;
 }
 
-static enum err load_file(struct store *s)
+static enum err load_file(struct tls_store *s)
 {
 	char path[4096], *bytes;
 	struct stat st;
@@ -244,7 +244,7 @@ static bool is_valid_now(const X509 *x)
 }
 
 /* The first certificate that has its key and is valid now, else the first that has its key. */
-static bool choose_own(struct store *s, struct tls_keys *k)
+static bool choose_own(struct tls_store *s, struct tls_keys *k)
 {
 	for (int i = 0; i < sk_X509_num(s->certs); i++) {
 		X509 *x = sk_X509_value(s->certs, i);
@@ -262,7 +262,7 @@ static bool choose_own(struct store *s, struct tls_keys *k)
 
 /* Each issuer follows the certificate that it signed, as Java's clients require.  Other
  * certificates of the file, such as the trusted entries of a Java store, are not sent. */
-static void build_chain(const struct store *s, struct tls_keys *k)
+static void build_chain(const struct tls_store *s, struct tls_keys *k)
 {
 	k->chain = sk_X509_new_null();
 	for (int at = -1; at < sk_X509_num(k->chain); at++) {
@@ -279,7 +279,7 @@ static void build_chain(const struct store *s, struct tls_keys *k)
 }
 
 /* Either option may hold both the key and the certificates. */
-static enum err parse_inline_keys(struct store *s, const struct tls_conf *c)
+static enum err parse_inline_keys(struct tls_store *s, const struct tls_conf *c)
 {
 	enum err e;
 
@@ -297,7 +297,7 @@ static enum err parse_inline_keys(struct store *s, const struct tls_conf *c)
 }
 
 /* Java chooses a key for each peer, so a store that works there may be refused here. */
-static void warn_of_unused_keys(const struct store *s, const struct tls_keys *k)
+static void warn_of_unused_keys(const struct tls_store *s, const struct tls_keys *k)
 {
 	char subject[256];
 	struct text t;
@@ -312,12 +312,12 @@ static void warn_of_unused_keys(const struct store *s, const struct tls_keys *k)
 static enum err load_keystore(const struct tls_conf *c, struct tls_keys *k, struct text *why)
 {
 	bool is_inline = c->key.n > 0 || c->chain.n > 0;
-	struct store s = { .option = "ssl.keystore.location",
-			   .file = c->keystore,
-			   .password = c->keystore_password,
-			   .key_password = c->key_password,
-			   .wants_keys = true,
-			   .why = why };
+	struct tls_store s = { .option = "ssl.keystore.location",
+			       .file = c->keystore,
+			       .password = c->keystore_password,
+			       .key_password = c->key_password,
+			       .wants_keys = true,
+			       .why = why };
 	enum err e;
 
 	if (!is_inline && c->keystore.n == 0)
@@ -340,7 +340,7 @@ static enum err load_keystore(const struct tls_conf *c, struct tls_keys *k, stru
 /* ---- the trust store and the revocation lists ------------------------------------------------ */
 
 /* A list of a CA outside the trust store, such as an intermediate one, is verified when used. */
-static enum err verify_crl(const struct store *s, X509_CRL *crl, STACK_OF(X509) * trusted)
+static enum err verify_crl(const struct tls_store *s, X509_CRL *crl, STACK_OF(X509) * trusted)
 {
 	X509 *issuer = NULL;
 
@@ -360,7 +360,7 @@ static enum err verify_crl(const struct store *s, X509_CRL *crl, STACK_OF(X509) 
 	return ERR_INVALID;
 }
 
-static enum err take_crls(struct store *s, struct tls_keys *k)
+static enum err take_crls(struct tls_store *s, struct tls_keys *k)
 {
 	for (int i = 0; i < sk_X509_CRL_num(s->crls); i++)
 		if (verify_crl(s, sk_X509_CRL_value(s->crls, i), k->trusted))
@@ -374,7 +374,7 @@ static enum err take_crls(struct store *s, struct tls_keys *k)
 
 static enum err load_truststore(const struct tls_conf *c, struct tls_keys *k, struct text *why)
 {
-	struct store s = { .option = "ssl.truststore.certificates", .why = why };
+	struct tls_store s = { .option = "ssl.truststore.certificates", .why = why };
 	enum err e;
 
 	if (c->trusted.n > 0) {
@@ -398,7 +398,7 @@ static enum err load_truststore(const struct tls_conf *c, struct tls_keys *k, st
 
 static enum err load_crl_file(const struct tls_conf *c, struct tls_keys *k, struct text *why)
 {
-	struct store s = {
+	struct tls_store s = {
 		.option = "ssl.crl.location", .file = c->crl, .is_crl_file = true, .why = why
 	};
 	enum err e;

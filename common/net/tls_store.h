@@ -7,7 +7,7 @@
 
 #define STORE_KEYS_MAX 16
 
-struct store {
+struct tls_store {
 	const char *option;    /* for messages */
 	struct str file;       /* null: the option holds the PEM text itself */
 	struct str password, key_password;
@@ -20,7 +20,7 @@ struct store {
 	struct text *why;
 };
 
-static inline void store_fini(struct store *s)
+static inline void store_fini(struct tls_store *s)
 {
 	for (int i = 0; i < s->n_keys; i++)
 		EVP_PKEY_free(s->keys[i]);
@@ -28,24 +28,24 @@ static inline void store_fini(struct store *s)
 	sk_X509_CRL_pop_free(s->crls, X509_CRL_free);
 }
 
-must_check enum err store_parse_pem(struct store *, struct str bytes);
-must_check enum err store_parse_jks(struct store *, struct str bytes);
+must_check enum err store_parse_pem(struct tls_store *, struct str bytes);
+must_check enum err store_parse_jks(struct tls_store *, struct str bytes);
 /* ERR_UNSUPPORTED, without a message: the bytes are not PKCS12. */
-must_check enum err store_parse_pkcs12(struct store *, struct str bytes);
+must_check enum err store_parse_pkcs12(struct tls_store *, struct str bytes);
 
 /* These take over the reference. */
-must_check enum err store_add_key(struct store *, EVP_PKEY *);
-void store_add_cert(struct store *, X509 *);
-void store_add_crl(struct store *, X509_CRL *);
-void store_add_pkcs7(struct store *, PKCS7 *);
+must_check enum err store_add_key(struct tls_store *, EVP_PKEY *);
+void store_add_cert(struct tls_store *, X509 *);
+void store_add_crl(struct tls_store *, X509_CRL *);
+void store_add_pkcs7(struct tls_store *, PKCS7 *);
 
 /* Each writes the option, the file and the cause to `why`, and returns ERR_INVALID. */
-enum err store_refuse(const struct store *, const char *cause);
-enum err store_refuse_format(const struct store *);
-enum err store_refuse_password(const struct store *);
-enum err store_refuse_key_password(const struct store *);
+enum err store_refuse(const struct tls_store *, const char *cause);
+enum err store_refuse_format(const struct tls_store *);
+enum err store_refuse_password(const struct tls_store *);
+enum err store_refuse_key_password(const struct tls_store *);
 
 /* Makes the ciphers of older Java and OpenSSL available for decrypting files. */
 void store_load_legacy_ciphers(void);
 /* After a failed decryption: true, with a message, if OpenSSL lacks the cipher. */
-bool store_lacks_cipher(const struct store *);
+bool store_lacks_cipher(const struct tls_store *);

@@ -5,16 +5,16 @@
 
 #include <openssl/err.h>
 
-static void read_store(enum err (*parse)(struct store *, struct str), struct str bytes,
+static void read_store(enum err (*parse)(struct tls_store *, struct str), struct str bytes,
 		       bool wants_keys, struct str key_password)
 {
 	char message[512];
 	struct text why;
-	struct store s = { .option = "ssl.keystore.location",
-			   .file = STR("store"),
-			   .key_password = key_password,
-			   .wants_keys = wants_keys,
-			   .why = &why };
+	struct tls_store s = { .option = "ssl.keystore.location",
+			       .file = STR("store"),
+			       .key_password = key_password,
+			       .wants_keys = wants_keys,
+			       .why = &why };
 	enum err e;
 
 	text_init(&why, message, sizeof(message));
