@@ -5,11 +5,11 @@
 #include <pthread.h>
 #include <signal.h>
 #include <sys/random.h>
-#include <time.h>
 
 #include "common/audit/files.h"
 #include "common/audit/search.h"
 #include "common/base/log.h"
+#include "common/net/clock.h"
 
 #define SYNC_MS 1000
 #define MERGE_MS 60000
@@ -30,14 +30,6 @@ static struct {
 	int error, n_searches;
 	bool is_stopping;
 } state;
-
-static int64_t read_clock_ms(clockid_t clock)
-{
-	struct timespec now;
-
-	clock_gettime(clock, &now);
-	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 static bool wait_until(pthread_cond_t *condition, int64_t ms)
 {
@@ -65,7 +57,7 @@ static void append_event(struct str json, bool may_merge)
 {
 	pthread_mutex_lock(&lock);
 	if (!state.is_stopping)
-		audit_queue_add(&state.queue, json, read_clock_ms(CLOCK_REALTIME), may_merge);
+		audit_queue_add(&state.queue, json, clock_read_ms(CLOCK_REALTIME), may_merge);
 	if (state.queue.batch.first)
 		pthread_cond_signal(&queued);
 	pthread_mutex_unlock(&lock);
@@ -78,9 +70,9 @@ static void write_batch(bool syncs)
 	int64_t n_flushes = state.n_flushes_wanted, n_lost = files.n_lost;
 	bool had_error = files.error != 0;
 
-	state.busy_since_ms = read_clock_ms(CLOCK_MONOTONIC);
+	state.busy_since_ms = clock_read_ms(CLOCK_MONOTONIC);
 	pthread_mutex_unlock(&lock);
-	audit_files_write(&files, &batch, read_clock_ms(CLOCK_REALTIME));
+	audit_files_write(&files, &batch, clock_read_ms(CLOCK_REALTIME));
 	arena_fini(&batch.mem);
 	if (syncs)
 		audit_files_sync(&files);
@@ -89,7 +81,7 @@ static void write_batch(bool syncs)
 			 F_Z("why", files.error ? strerror(files.error) : "the disk was too slow"));
 	pthread_mutex_lock(&lock);
 	if (files.n_gaps > state.n_gaps)
-		state.gap_ms = read_clock_ms(CLOCK_MONOTONIC);
+		state.gap_ms = clock_read_ms(CLOCK_MONOTONIC);
 	state.n_gaps = files.n_gaps;
 	state.n_lost = files.n_lost;
 	state.error = files.error;
@@ -100,12 +92,12 @@ static void write_batch(bool syncs)
 
 static void *run_writer(void *unused)
 {
-	int64_t sync_ms = read_clock_ms(CLOCK_MONOTONIC) + SYNC_MS, merge_ms = sync_ms + MERGE_MS;
+	int64_t sync_ms = clock_read_ms(CLOCK_MONOTONIC) + SYNC_MS, merge_ms = sync_ms + MERGE_MS;
 
 	pthread_setname_np(pthread_self(), "audit");
 	pthread_mutex_lock(&lock);
 	while (!state.is_stopping) {
-		int64_t now_ms = read_clock_ms(CLOCK_MONOTONIC);
+		int64_t now_ms = clock_read_ms(CLOCK_MONOTONIC);
 
 		if (now_ms >= merge_ms) {
 			audit_queue_flush_repeats(&state.queue);
@@ -113,7 +105,7 @@ static void *run_writer(void *unused)
 		}
 		write_batch(now_ms >= sync_ms);
 		if (now_ms >= sync_ms)
-			sync_ms = read_clock_ms(CLOCK_MONOTONIC) + SYNC_MS;
+			sync_ms = clock_read_ms(CLOCK_MONOTONIC) + SYNC_MS;
 		if (!state.queue.batch.first && state.n_flushes_done == state.n_flushes_wanted)
 			(void)wait_until(&queued, sync_ms);
 	}
@@ -125,7 +117,7 @@ static void *run_writer(void *unused)
 /* Under the lock.  Returns whether the queued events were written in time. */
 static bool flush_events(int64_t timeout_ms)
 {
-	int64_t until_ms = read_clock_ms(CLOCK_MONOTONIC) + timeout_ms;
+	int64_t until_ms = clock_read_ms(CLOCK_MONOTONIC) + timeout_ms;
 	int64_t wanted = ++state.n_flushes_wanted;
 
 	pthread_cond_signal(&queued);
@@ -164,7 +156,7 @@ static bool start_search(struct audit_search *search)
 
 static struct str describe_problem(struct arena *mem)
 {
-	int64_t now_ms = read_clock_ms(CLOCK_MONOTONIC);
+	int64_t now_ms = clock_read_ms(CLOCK_MONOTONIC);
 	struct str problem = { 0 };
 	long long n_lost;
 
@@ -191,7 +183,7 @@ void audit_writer_start(const struct audit_conf *conf, const char *node)
 	if (conf->dir.n == 0)
 		return;
 	if (getrandom(&seed, sizeof(seed), GRND_NONBLOCK) < 0)
-		seed = (uint64_t)read_clock_ms(CLOCK_MONOTONIC);
+		seed = (uint64_t)clock_read_ms(CLOCK_MONOTONIC);
 	audit_files_init(&files, conf, node);
 	audit_queue_init(&state.queue, seed);
 	append_event(STR(AUDIT_START), false);
@@ -208,7 +200,7 @@ void audit_writer_stop(void)
 		return;
 	pthread_mutex_lock(&lock);
 	audit_queue_flush_repeats(&state.queue);
-	audit_queue_add(&state.queue, STR(AUDIT_STOP), read_clock_ms(CLOCK_REALTIME), false);
+	audit_queue_add(&state.queue, STR(AUDIT_STOP), clock_read_ms(CLOCK_REALTIME), false);
 	state.is_stopping = true;
 	is_written = flush_events(STOP_FLUSH_MS);
 	pthread_mutex_unlock(&lock);

@@ -4,8 +4,7 @@
  * environment is not used where it could read them. */
 #include "common/net/http_client.h"
 
-#include <time.h>
-
+#include "common/net/clock.h"
 #include "common/net/curl_setup.h"
 #include "common/net/tls.h"
 
@@ -31,11 +30,8 @@ struct curl_client {
 
 static int64_t read_clock_ms(struct http_client *client)
 {
-	struct timespec now;
-
 	(void)client;
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+	return clock_read_ms(CLOCK_MONOTONIC);
 }
 
 static int abort_if_cancelled(void *arg, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)

@@ -5,9 +5,9 @@
 #include <poll.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "common/net/clock.h"
 #include "common/net/curl_setup.h"
 
 #define RESPONSE_BYTES_MAX (4 << 20) /* without a sink */
@@ -45,17 +45,10 @@ void http_call_add_header(struct http_call *call, const char *name, const char *
 		call->headers[call->n_headers++] = (struct http_call_header){ name, value };
 }
 
-static int64_t read_clock_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
-
 static void extend_deadline(struct exchange *x)
 {
-	x->deadline_ms = read_clock_ms() + x->pool->stall_ms + x->sent_bytes / SYNCED_BYTES_PER_MS;
+	x->deadline_ms = clock_read_ms(CLOCK_MONOTONIC) + x->pool->stall_ms +
+			 x->sent_bytes / SYNCED_BYTES_PER_MS;
 }
 
 static struct str copy_header(const struct exchange *x, const char *name)
@@ -171,7 +164,7 @@ static CURLcode run_exchange(struct exchange *x, CURLM *multi)
 	extend_deadline(x);
 	while (!x->pool->is_cancelled && !curl_multi_perform(multi, &n)) {
 		const CURLMsg *done = curl_multi_info_read(multi, &n);
-		int64_t left_ms = x->deadline_ms - read_clock_ms();
+		int64_t left_ms = x->deadline_ms - clock_read_ms(CLOCK_MONOTONIC);
 
 		if (done)
 			return done->data.result;

@@ -6,10 +6,9 @@
 
 #include "common/base/json_read.h"
 #include "common/env/address.h"
+#include "common/net/clock.h"
 #include "common/net/curl_setup.h"
 #include "common/net/tls_fd.h"
-
-#include <time.h>
 
 #define TIMEOUT_MS 8000L
 #define RESPONSE_BYTES_MAX (128 << 10)
@@ -23,14 +22,6 @@ struct oauth {
 	struct str token;
 	int64_t refresh_at_ms;
 };
-
-static int64_t read_clock_ms(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_BOOTTIME, &now);
-	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
-}
 
 static const char *format_request(const struct oauth *o, CURL *curl, struct arena *mem)
 {
@@ -93,7 +84,8 @@ static void cache_token(struct net_provider *p, struct str token, const struct j
 	pthread_mutex_lock(&p->lock);
 	arena_reset(&o->token_mem);
 	o->token = arena_str(&o->token_mem, token);
-	o->refresh_at_ms = read_clock_ms() + i64_min(lifetime->number, LIFETIME_MAX_S) * 500;
+	o->refresh_at_ms =
+		clock_read_ms(CLOCK_BOOTTIME) + i64_min(lifetime->number, LIFETIME_MAX_S) * 500;
 	pthread_mutex_unlock(&p->lock);
 }
 
@@ -105,7 +97,7 @@ static const char *find_cached_token(struct net_provider *p, struct arena *mem)
 	pthread_mutex_lock(&p->lock);
 	if (atomic_exchange(&p->is_stale, false))
 		o->refresh_at_ms = 0;
-	if (read_clock_ms() < o->refresh_at_ms)
+	if (clock_read_ms(CLOCK_BOOTTIME) < o->refresh_at_ms)
 		token = arena_c_string(mem, o->token);
 	pthread_mutex_unlock(&p->lock);
 	return token;

@@ -2,11 +2,11 @@
 #include "common/store/credentials.h"
 
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "common/base/spin.h"
 #include "common/env/whole_file.h"
+#include "common/net/clock.h"
 #include "common/store/s3_response.h"
 #include "common/store/sigv4.h"
 
@@ -31,14 +31,6 @@ struct credentials {
 	struct access_key key;
 	int64_t refresh_s;
 };
-
-int64_t credentials_read_clock_s(void)
-{
-	struct timespec now;
-
-	clock_gettime(CLOCK_REALTIME, &now);
-	return now.tv_sec;
-}
 
 /* ---- fetching a key -------------------------------------------------------------------------- */
 
@@ -154,7 +146,7 @@ static enum err refresh_key(struct credentials *c, struct http_pool *pool, struc
 			    struct text *why)
 {
 	struct refresh r = { c, pool, .why = why };
-	int64_t now_s = credentials_read_clock_s();
+	int64_t now_s = clock_read_ms(CLOCK_REALTIME) / 1000;
 	enum err e;
 
 	arena_init(&r.mem, SIZE_MAX / 2);
@@ -174,7 +166,7 @@ enum err credentials_get_key(struct credentials *c, struct http_pool *pool, bool
 			     struct access_key *out, struct text *why)
 {
 	char buffer[STORE_WHY_BYTES];
-	int64_t now_s = credentials_read_clock_s();
+	int64_t now_s = clock_read_ms(CLOCK_REALTIME) / 1000;
 	bool is_due, is_valid;
 	struct text cause;
 	enum err e;

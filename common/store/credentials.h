@@ -19,4 +19,3 @@ must_check enum err credentials_open(struct arena *, const struct store_conf *,
 must_check enum err credentials_get_key(struct credentials *, struct http_pool *, bool was_rejected,
 					struct access_key *out, struct text *why);
 const char *credentials_describe_source(const struct credentials *);
-int64_t credentials_read_clock_s(void); /* the wall clock, by which keys and signatures expire */

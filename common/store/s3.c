@@ -11,6 +11,7 @@
 
 #include "common/crypto/crypto.h"
 #include "common/crypto/md5.h"
+#include "common/net/clock.h"
 #include "common/store/checks.h"
 #include "common/store/credentials.h"
 #include "common/store/s3_response.h"
@@ -71,8 +72,10 @@ static enum err send_request(struct operation *op, const char *method, const cha
 	struct access_key key;
 	enum err e = credentials_get_key(op->s3->credentials, op->s3->pool, op->was_rejected, &key,
 					 &op->cause);
-	struct sigv4_request signing = { at->host, at->region, "UNSIGNED-PAYLOAD",
-					 path,     query,      credentials_read_clock_s() };
+	struct sigv4_request signing = {
+		at->host, at->region, "UNSIGNED-PAYLOAD",
+		path,     query,      clock_read_ms(CLOCK_REALTIME) / 1000
+	};
 
 	if (e) {
 		op->retry = e == ERR_DENIED || e == ERR_CLOSED ? S3_NO_RETRY : S3_RETRY;
@@ -114,7 +117,7 @@ static bool wait_for_retry(struct operation *op)
 
 static enum err run_attempts(struct operation *op, struct text *why)
 {
-	char cause[STORE_WHY_BYTES];
+	char cause[STORE_WHY_BYTES] = "";
 	enum err e = store_check_key(op->key, why);
 
 	if (e)
