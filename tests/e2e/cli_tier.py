@@ -192,25 +192,24 @@ def a_paced_restore_resumes_in_a_second_cluster_on_the_same_prefix():
     with tempfile.TemporaryDirectory() as store, tempfile.TemporaryDirectory() as copy:
         with Tiered(1, {"log.retention.ms": -1}, store) as c:
             c.create_tiered("t", partitions=2, local_retention_bytes=20000)
-            upload(c, "t", 40, 80, 120, 160, 200, timestamp=OLD_MS)
+            upload(c, "t", *range(25, 201, 25), timestamp=OLD_MS)
             c.weir("topics", "trim", "t-0", "--before", "2", "--yes")
             wait_stored(c, "t", "start", [2, 0])
             configs = get_configs(c, "t")
         old_id = os.listdir(store)[0]
         shutil.copytree(store, copy, dirs_exist_ok=True)
-        with Tiered(2, store=store) as c:
+        with Tiered(2, {"log.retention.check.interval.ms": 300000}, store) as c:
             wait_for(lambda: len(c.list_objects("store-id")) == 2, 60, "the second cluster to use the store")
             with c.store_outage():
-                tier(c, "restore", "--store", f"file://{copy}", "--backlog", "1", "--replication-factor", "2",
+                tier(c, "restore", "--store", f"file://{copy}", "--backlog", "50KB", "--replication-factor", "2",
                      "--timeout", str(int(5 * PATIENCE)), code=UNKNOWN, says="waits for this cluster's uploads")
                 end = get_offset(c, "t", LATEST)
                 expect(0 < end < 200, f"the restore stopped at {end}")
-            c.wait_uploaded("t", end)
+            c.wait_only_remote("t")
             rows = tier(c, "restore", "--backlog", "100KB", says="no retention.ms of its own")
             expect_eq(pick(rows, "start", "end", "newest_record"), [(2, 200, "2023-11-14T22:13:20.000Z"), (0, 0, None)], "the result")
             expect_eq(get_configs(c, "t"), {**configs, "retention.ms": "-1"}, "the configs")
             write_records(c, "t", range(200, 260))
-            c.wait_only_remote("t", 200)
             expect_eq(read_records(c, "t"), make_records(range(2, 260)), "the records")
             wait_for(lambda: sorted(pick(tier(c, "status", "--store", c.store_url), "end"), key=str) == [(0,), (0,), (200,), (260,)],
                      60, "indexes of every partition")

@@ -17,6 +17,7 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/tasks/file_checks.h"
 #include "broker/shard/tier/local_log.h"
+#include "broker/shard/tier/local_retention.h"
 #include "common/base/log.h"
 
 #define CARE_MS 1000
@@ -86,7 +87,7 @@ static void care(struct partition *p, void *arg)
 	if (s->care_forgets && discard_is_allowed(p, DISCARD_EXPIRED))
 		producers_expire(&p->producers, env_wall_ms(s->env),
 				 s->retention.v[RETENTION_PRODUCER_MS]);
-	look_after(p, s->care_retains);
+	look_after(p, s->care_retains || local_retention_is_urgent(p));
 	if (p->state == PARTITION_OPEN)
 		scrubbing_care(p);
 }

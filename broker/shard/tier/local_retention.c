@@ -5,6 +5,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/tier/store_monitor.h"
+#include "common/meta/restoring.h"
 
 #define STALLED_UPLOAD_MS 10000
 
@@ -64,6 +65,14 @@ int64_t local_retention_get_bound(const struct partition *p)
 	if (p->is_read_only) /* a mirror compares the last batch with its source's */
 		committed--;
 	return i64_max(p->replica.log_start, i64_min(committed, remote->end));
+}
+
+bool local_retention_is_urgent(const struct partition *p)
+{
+	const struct image_topic *topic =
+		partition_get_remote(p) ? image_topic_by_id(p->shard->image, p->topic_id) : NULL;
+
+	return topic && restore_is_running(image_topic_config(topic, STR(RESTORE_CONFIG)));
 }
 
 /* Judged by the metadata, because followers do not see the leader's errors. */

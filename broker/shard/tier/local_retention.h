@@ -7,5 +7,7 @@
 struct retention_limits local_retention_get_limits(const struct partition *);
 /* Only the segments that end at or below this offset may be deleted. */
 int64_t local_retention_get_bound(const struct partition *);
+/* A restore could fill the disk within log.retention.check.interval.ms. */
+bool local_retention_is_urgent(const struct partition *);
 /* The limits that the log's size will follow: only retention.* while uploads fail. */
 struct retention_limits local_retention_forecast_limits(const struct partition *);
