@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import shutil
 import sys
 
 from confluent_kafka import KafkaError, KafkaException
@@ -40,6 +41,10 @@ def read_metric(c, name):
     return int(re.search(rf"^weir_tier_{name} (\d+)", web.get(c, 1, "/metrics")[2], re.M)[1])
 
 
+def list_events(c):
+    return c.weir("events", "--type", "partition").stdout
+
+
 def alter_configs(c, configs):
     rows = [{"name": name, "config_operation": int(value is None), "value": value} for name, value in configs.items()]
     resources = [{"resource_type": 2, "resource_name": "t", "configs": rows}]
@@ -69,7 +74,7 @@ def configs_follow_kafkas_rules():
         for right in ({"remote.log.copy.disable": "true", "local.retention.bytes": None},
                       {"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"}):
             expect_eq(alter_configs(c, right), 0, f"a change to {right}")
-        wait_for(lambda: re.findall(r"remote log (\w+)", c.weir("events").stdout) == ["opened", "closed"], 30, "two events")
+        wait_for(lambda: re.findall(r"remote log (\w+)", list_events(c)) == ["opened", "closed"], 30, "two events")
 
 
 @test
@@ -139,6 +144,23 @@ def another_store_is_noticed_and_left_alone():
         wait_finding(c, "critical .*store-id has another id")
 
 
+@test
+def a_quorum_recovered_from_a_broker_keeps_the_remote_log():
+    with Tiered(1, QUICK) as c:
+        c.create_tiered("t")
+        write_records(c, "t", range(100))
+        c.wait_only_remote("t", 50)
+        c.kill(101)
+        directory = next(pathlib.Path(c.nodes[101]["dir"]).rglob("meta.properties")).parent
+        shutil.rmtree(directory)
+        c.weir("quorum", "recover", str(directory), "--id", "101", "--from-brokers", "--yes")
+        c.restart(101)
+        write_records(c, "t", range(100, 150))
+        c.wait_uploaded("t", 150)
+        expect_eq(len(read_records(c, "t")), 150, "records")
+        expect(int(pathlib.Path(c.list_objects()[-1]).stem, 16) >> 56, "new ids may be below those of lost uploads")
+
+
 class SecureTiered(Secure, Tiered):
     pass
 
@@ -160,7 +182,7 @@ def purging_needs_the_right_to_delete_and_only_brokers_alter():
         expect_eq(send_control(c, PURGE_TIER, purge), KafkaError.TOPIC_AUTHORIZATION_FAILED, "a purge without the right")
         c.weir("acls", "allow", "alice", "delete", "topics/t")
         expect_eq(send_control(c, PURGE_TIER, purge), 0, "a purge with it")
-        wait_for(lambda: "remote log closed" in c.weir("events").stdout, 30, "the end of the remote log")
+        wait_for(lambda: "remote log closed" in list_events(c), 30, "the end of the remote log")
         events = search(c, "--action", "*Tier", "--category", "admin")
         expect_eq([(e["action"], e["resources"]) for e in events], [("PurgeTier", ["topics/t"])] * 2, "audit events")
 

@@ -59,7 +59,8 @@ void store_monitor_note_result(struct shard *s, const struct store_result *r)
 	atomic_fetch_add(&m->operations[r->use], 1);
 	atomic_fetch_add(r->error ? &m->errors[r->use] : &m->bytes[r->use],
 			 r->error ? 1 : r->bytes);
-	store_faults_note(&m->faults, r, env_mono_ms(s->env));
+	if (atomic_load(&m->id) != 0) /* in another store every object is missing */
+		store_faults_note(&m->faults, r, env_mono_ms(s->env));
 }
 
 /* 0: malformed.  An operator may have written it anew, with a line end. */
