@@ -235,6 +235,33 @@ static int64_t saved_number(const Weir__BackupTopic *t, const char *name)
 	return !text || parse_i64(str_trim(str_of(text)), &n) ? -1 : n;
 }
 
+bool backup_restore_can_tier(const struct image *image)
+{
+	for (int32_t i = 0; i < image->n_brokers; i++)
+		if (!image->brokers[i]->has_store)
+			return false;
+	return true;
+}
+
+/* Without a store, remote.storage.enable has no effect, so a compacted topic may have it too. */
+static void fit_tiering(struct restore_run *r, struct restore_target *t, struct config_list *list)
+{
+	const char *enable = backup_config_value(list->v, list->n, "remote.storage.enable");
+	const char *policy = saved_config(t->source, "cleanup.policy");
+
+	if (!enable || !str_same(str_trim(str_of(enable)), STR("true")))
+		return;
+	if (!backup_restore_can_tier(r->cluster.view.image)) {
+		restore_add_note(r, t,
+				 STR("this cluster has no tiered storage, so all records stay on "
+				     "the brokers' disks"));
+	} else if (policy && strstr(policy, "compact")) {
+		set_config(r, list, "remote.storage.enable", "false");
+		restore_add_note(r, t,
+				 STR("it is compacted, so remote.storage.enable is now false"));
+	}
+}
+
 static Weir__CreateTopic *describe_target(struct restore_run *r, struct restore_target *t)
 {
 	Weir__CreateTopic *create = arena_must(&r->cli->mem, sizeof(*create));
@@ -252,6 +279,7 @@ static Weir__CreateTopic *describe_target(struct restore_run *r, struct restore_
 			r, t,
 			arena_printf(&r->cli->mem, "min.insync.replicas is now %d", t->factor));
 	}
+	fit_tiering(r, t, &configs);
 	set_config(r, &configs, RESTORE_CONFIG, mark_of(r, t, RESTORE_RUNNING));
 	weir__create_topic__init(create);
 	create->name = (char *)(uintptr_t)t->name;
@@ -614,6 +642,8 @@ static int run_restore(struct restore_run *r)
 	    (code = check_targets(r)) || (code = plan_targets(r)) || (code = create_topics(r)))
 		return code;
 	rewind_offsets(r);
+	if ((code = backup_dir_check_store(&r->dir)))
+		return code;
 	if (cli_switch(r->cli, "dry-run")) {
 		for (size_t i = 0; i < r->n_targets; i++)
 			(void)final_configs(r, &r->targets[i], NULL); /* for its notes */
