@@ -5,10 +5,10 @@
 
 /* What the calls of log_error, log_warn and so on name first; `make lint` compares. */
 static const char *const areas[] = {
-	"agent",      "balancer", "broker",  "client", "clock",     "compact",  "conf",
-	"controller", "dirs",     "discard", "files",  "follow",    "group",    "http",
-	"log",        "mirror",   "move",    "net",    "partition", "producer", "quorum",
-	"retention",  "rights",   "rpc",     "scrub",  "share",     "trash",    "txn",
+	"agent", "balancer", "broker",    "client",   "clock",  "compact",   "conf",   "controller",
+	"dirs",  "discard",  "files",     "follow",   "group",  "http",      "log",    "mirror",
+	"move",  "net",      "partition", "producer", "quorum", "retention", "rights", "rpc",
+	"scrub", "share",    "tier",      "trash",    "txn",
 };
 
 int log_area(struct str name)

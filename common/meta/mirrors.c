@@ -174,7 +174,7 @@ bool mirror_copies_config(struct str name)
 {
 	const struct conf_row *row = topic_conf_row(name);
 
-	if (row == NULL || row->is_idle || topic_conf_is_extension(row))
+	if (row == NULL || topic_conf_is_extension(row))
 		return false;
 	/* Each cluster has its own object store, or none. */
 	if (str_has_prefix(name, STR("remote.")) || str_has_prefix(name, STR("local.retention.")))

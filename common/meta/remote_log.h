@@ -47,7 +47,7 @@ struct remote_log { /* a row of image.remote_logs, which is sorted by topic id a
 	uint32_t description;   /* a hash of the state that the newest object describes */
 	int64_t uploaded_ms;    /* when the last segment was committed, or the log was opened */
 	int64_t deleted_ms;     /* when its topic was deleted; 0: it exists */
-	int64_t trash_ms;       /* of a deleted topic: its own time in the trash; -1: the broker's */
+	int64_t trash_ms;       /* of a deleted topic: its time in the trash; -1: the broker's */
 	struct str deleted_name;
 	struct remote_pages segments, garbage; /* use the functions below */
 };

@@ -573,7 +573,7 @@ static struct kerr_why check_effects(const struct edit *e)
 static struct kerr_why check_touched(struct edit *e)
 {
 	char text[512];
-	const char *excuse = NULL;
+	const char *excuse = NULL, *no_store;
 	struct str idle = { NULL, 0 };
 
 	for (int32_t i = 0; i < e->n; i++) {
@@ -604,9 +604,11 @@ static struct kerr_why check_touched(struct edit *e)
 			idle = e->v[i].name;
 			continue;
 		}
-		if (e->topic == NULL && row->is_idle) {
+		if (e->topic == NULL &&
+		    (no_store = topic_conf_explain_idle(e->r->ctl->image, str_of(row->name),
+							e->v[i].value))) {
 			idle = e->v[i].name;
-			excuse = kafka_option_find(idle)->why;
+			excuse = no_store;
 		}
 		if (check_value(e, row, &e->v[i], text, sizeof(text)) != ERR_OK)
 			return WHY(KERR_INVALID_CONFIG, "%s", text);

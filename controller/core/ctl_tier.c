@@ -357,7 +357,7 @@ void emit_remote_undeletion(struct ctl_result *r, struct uuid topic_id)
 	}
 }
 
-/* The controller does not know the brokers' files, so only a dynamic config replaces the default. */
+/* The brokers' files are not known here, so only a dynamic config replaces the default. */
 static int64_t choose_trash_ms(const struct ctl_result *r, const struct image_topic *t)
 {
 	const struct conf_row *row = dynamic_conf_row(STR("log.trash.retention.ms"));

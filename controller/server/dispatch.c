@@ -160,13 +160,13 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_ALTER_QUOTAS:
 	case WEIR__REQUEST__BODY_ALTER_BALANCER:
 	case WEIR__REQUEST__BODY_ALTER_HOSTS:
-	case WEIR__REQUEST__BODY_PURGE_TIER:
 	case WEIR__REQUEST__BODY_UPDATE_FEATURES: return rpc_admin_call;
 	case WEIR__REQUEST__BODY_DESCRIBE_BALANCER: return balancer_describe_call;
 	case WEIR__REQUEST__BODY_ALTER_MIRROR:
 	case WEIR__REQUEST__BODY_ALTER_MIRROR_TOPICS:
 	case WEIR__REQUEST__BODY_SYNC_MIRROR: return rpc_mirror_call;
 	case WEIR__REQUEST__BODY_ALTER_TIER: return rpc_tier_call;
+	case WEIR__REQUEST__BODY_PURGE_TIER: return rpc_purge_call;
 	case WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER:
 	case WEIR__REQUEST__BODY_DESCRIBE_HOSTS:
 	case WEIR__REQUEST__BODY_READ_LOG:

@@ -157,6 +157,7 @@ void node_on_leaving(void *node);
 void rpc_broker_call(struct session *, uint64_t id, const Weir__Request *);
 void rpc_admin_call(struct session *, uint64_t id, const Weir__Request *);
 void rpc_service_call(struct session *, uint64_t id, const Weir__Request *);
+void rpc_purge_call(struct session *, uint64_t id, const Weir__Request *);
 void rpc_tier_call(struct session *, uint64_t id, const Weir__Request *);
 void rpc_mirror_call(struct session *, uint64_t id, const Weir__Request *);
 void rpc_describe_call(struct session *, uint64_t id, const Weir__Request *);

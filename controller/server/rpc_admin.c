@@ -100,10 +100,6 @@ void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 		if (q->alter_balancer->action == WEIR__ALTER_BALANCER__ACTION__CANCEL)
 			balancer_cancel_disk_moves(s->node);
 		break;
-	case WEIR__REQUEST__BODY_PURGE_TIER:
-		cmd.kind = CTL_PURGE_TIER;
-		cmd.purge_tier = q->purge_tier;
-		break;
 	case WEIR__REQUEST__BODY_ALTER_HOSTS:
 		host_status_make_command(s->node, q->alter_hosts, &cmd);
 		break;
@@ -114,6 +110,15 @@ void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 	default: UNREACHABLE();
 	}
 	cmd.wall_ms = env_wall_ms(s->node->env);
+	(void)node_submit(s->node, &cmd, &by);
+}
+
+void rpc_purge_call(struct session *s, uint64_t id, const Weir__Request *q)
+{
+	struct ctl_cmd cmd = { .kind = CTL_PURGE_TIER, .purge_tier = q->purge_tier };
+	struct asked_by by = { .who = who_asks(s, q), .rpc = s->rpc, .id = id };
+
+	link_asks(s, q, &cmd);
 	(void)node_submit(s->node, &cmd, &by);
 }
 

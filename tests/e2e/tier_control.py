@@ -183,7 +183,7 @@ def purging_needs_the_right_to_delete_and_only_brokers_alter():
         c.weir("acls", "allow", "alice", "delete", "topics/t")
         expect_eq(send_control(c, PURGE_TIER, purge), 0, "a purge with it")
         wait_for(lambda: "remote log closed" in list_events(c), 30, "the end of the remote log")
-        events = search(c, "--action", "*Tier", "--category", "admin")
+        events = [e for e in search(c, "--category", "admin") if "Tier" in e["action"]]
         expect_eq([(e["action"], e["resources"]) for e in events], [("PurgeTier", ["topics/t"])] * 2, "audit events")
 
         c.weir("acls", "allow", "alice", "all", "cluster")

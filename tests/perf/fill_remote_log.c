@@ -1,5 +1,5 @@
-/* fill_remote_log DIR N - gives the first remote log in a stopped controller's directory N segments,
- * which exist in no store, and prints what changes and lookups cost.  For tier_memory.py. */
+/* fill_remote_log DIR N - gives the first remote log in a stopped controller's directory N
+ * segments, which exist in no store, and prints what changes and lookups cost. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>

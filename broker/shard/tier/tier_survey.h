@@ -1,5 +1,5 @@
 /* tier_survey.h - periodically visits the tiered partitions that this broker leads, for health and
- * metrics.  It judges by the logs alone, so it also notices a task that does nothing.  Shard 0's. */
+ * metrics.  It judges by the logs alone, so it notices a task that does nothing.  Shard 0's. */
 #pragma once
 #include "broker/shard/tier/store_monitor.h"
 

@@ -78,6 +78,7 @@ static ProtobufCMessage *sub(struct prng *p, const struct image *im,
 static size_t element_size(const ProtobufCFieldDescriptor *f)
 {
 	switch ((int)f->type) {
+	case PROTOBUF_C_TYPE_FIXED64:
 	case PROTOBUF_C_TYPE_INT64: return sizeof(int64_t);
 	case PROTOBUF_C_TYPE_DOUBLE: return sizeof(double);
 	case PROTOBUF_C_TYPE_STRING:
@@ -92,7 +93,9 @@ static void put(struct prng *p, const struct image *im, const ProtobufCFieldDesc
 		struct arena *a, int depth)
 {
 	switch ((int)f->type) {
+	case PROTOBUF_C_TYPE_FIXED32:
 	case PROTOBUF_C_TYPE_INT32: *(int32_t *)to = number(p); break;
+	case PROTOBUF_C_TYPE_FIXED64:
 	case PROTOBUF_C_TYPE_INT64:
 		*(int64_t *)to =
 			prng_chance(p, 1, 2) && im->n_brokers > 0
@@ -185,6 +188,9 @@ static void hostile_report(struct ctlworld *w, struct prng *p, struct arena *a, 
 {
 	if (c->kind == CTL_REPORT_LOST)
 		c->report_lost = MAKE(Weir__ReportLost, weir__report_lost__descriptor);
+	else if (c->kind == CTL_PRODUCER_IDS)
+		c->producer_ids =
+			MAKE(Weir__AllocateProducerIds, weir__allocate_producer_ids__descriptor);
 	else if (c->kind == CTL_ALTER_TIER)
 		c->tier.m = MAKE(Weir__AlterTier, weir__alter_tier__descriptor);
 	else if (c->kind == CTL_PURGE_TIER)
@@ -282,10 +288,6 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 	case CTL_ALTER_PARTITION:
 		c.alter_partition = MAKE(Weir__AlterPartition, weir__alter_partition__descriptor);
 		break;
-	case CTL_PRODUCER_IDS:
-		c.producer_ids =
-			MAKE(Weir__AllocateProducerIds, weir__allocate_producer_ids__descriptor);
-		break;
 	case CTL_CREATE_TOPICS:
 		create(w, p);
 		c.create_topics = MAKE(Weir__CreateTopics, weir__create_topics__descriptor);
@@ -303,6 +305,7 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 	case CTL_ELECT_LEADERS:
 		c.elect_leaders = MAKE(Weir__ElectLeaders, weir__elect_leaders__descriptor);
 		break;
+	case CTL_PRODUCER_IDS:
 	case CTL_ASSIGN_DIRS:
 	case CTL_ALTER_TIER:
 	case CTL_PURGE_TIER:

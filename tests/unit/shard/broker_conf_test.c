@@ -212,7 +212,7 @@ TEST(what_has_no_effect_is_said_and_not_shown)
 	EXPECT(strstr(heard(), "fetchers") && !strstr(heard(), "rebalance"));
 	EXPECT_STR(value("unclean.leader.election.enable"), "false");
 	EXPECT(!conf.topic.unclean_election);
-	EXPECT(strstr(heard(), "log.local.retention.ms") && conf.topic.local_retention_ms == -2);
+	EXPECT(!strstr(heard(), "log.local.retention.ms") && conf.topic.local_retention_ms == 7);
 	EXPECT(strstr(heard(), "broker.session.timeout.ms"));
 
 	EXPECT_OK(load(kafkas, "unclean.leader.election.enable=true\ndelete.topic.enable=false\n"));
