@@ -1,17 +1,15 @@
 /* store_monitor.c - see store_monitor.h. */
 #include "broker/shard/tier/store_monitor.h"
 
-#include <stdio.h>
-
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/tier/store_faults.h"
+#include "broker/shard/tier/store_id.h"
 #include "broker/shard/tier/tier_survey.h"
 #include "common/base/log.h"
 #include "common/base/words.h"
 #include "common/meta/remote_log.h"
 
-#define ID_DIGITS 16
 #define PERIOD_TICKS 10 /* of remote.log.manager.task.interval.ms */
 #define PERIOD_MS_MIN 200
 #define PERIOD_MS_MAX 10000
@@ -24,7 +22,7 @@ enum store_state { UNCHECKED, USABLE, FAILING, FOREIGN };
 struct probe {
 	struct job job;
 	struct store *store;
-	char key[CLUSTER_ID_TEXT + sizeof("/store-id")], why[STORE_WHY_BYTES];
+	char cluster_id[CLUSTER_ID_TEXT], why[STORE_WHY_BYTES];
 	uint64_t new_id; /* written if the store has none; 0: never */
 	uint64_t id;     /* 0 without an error: the object is no id */
 	enum err error;
@@ -63,48 +61,18 @@ void store_monitor_note_result(struct shard *s, const struct store_result *r)
 		store_faults_note(&m->faults, r, env_mono_ms(s->env));
 }
 
-/* 0: malformed.  An operator may have written it anew, with a line end. */
-static uint64_t parse_id(struct str text)
-{
-	static const char digits[] = "0123456789abcdef";
-	uint64_t id = 0;
-
-	text = str_trim(text);
-	for (size_t i = 0; text.n == ID_DIGITS && i < text.n; i++) {
-		const char *digit = memchr(digits, text.at[i], sizeof(digits) - 1);
-
-		if (!digit)
-			return 0;
-		id = id << 4 | (uint64_t)(digit - digits);
-	}
-	return id;
-}
-
-static void read_id(struct probe *p)
-{
-	struct store_bytes got = { 0 };
-	struct text why;
-
-	text_init(&why, p->why, sizeof(p->why));
-	p->error = store_get_bytes(p->store, p->key, (size_t)ID_DIGITS * 2, &got, &why);
-	p->id = p->error ? 0 : parse_id((struct str){ got.at, got.n });
-	mem_free(got.at);
-}
-
 static void run_probe(struct job *job)
 {
 	struct probe *p = CONTAINER_OF(job, struct probe, job);
-	char id[ID_DIGITS + 1];
 	struct text why;
 
-	read_id(p);
+	text_init(&why, p->why, sizeof(p->why));
+	p->error = store_id_read(p->store, p->cluster_id, &p->id, &why);
 	if (p->error != ERR_NOT_FOUND || p->new_id == 0)
 		return;
 	text_init(&why, p->why, sizeof(p->why));
-	(void)snprintf(id, sizeof(id), "%016llx", (unsigned long long)p->new_id);
-	p->error = store_put_bytes(p->store, p->key, str_of(id), &why);
-	if (p->error == ERR_OK || p->error == ERR_EXISTS)
-		read_id(p);
+	if (!(p->error = store_id_write(p->store, p->cluster_id, p->new_id, &why)))
+		p->error = store_id_read(p->store, p->cluster_id, &p->id, &why);
 }
 
 static enum store_state judge_probe(struct store_monitor *m)
@@ -122,7 +90,8 @@ static enum store_state judge_probe(struct store_monitor *m)
 	}
 	if (p->error && expected == 0 && m->n_probes < EARLY_PROBES)
 		return UNCHECKED;
-	text_printf(&problem, "%s is not the cluster's store: its %s %s", p->store->url, p->key,
+	text_printf(&problem, "%s is not the cluster's store: its %s/store-id %s", p->store->url,
+		    p->cluster_id,
 		    p->error ? "is missing"
 		    : p->id  ? "has another id"
 			     : "is not 16 hex digits");
@@ -182,7 +151,7 @@ static void on_timer(void *arg)
 		.store = b->object_store,
 		.new_id = may_create_id(im, b->conf->node_id) ? prng_u64(&m->env->prng) | 1 : 0,
 	};
-	(void)snprintf(m->probe.key, sizeof(m->probe.key), "%s/store-id", b->cluster_id);
+	memcpy(m->probe.cluster_id, b->cluster_id, sizeof(b->cluster_id));
 	env_submit(m->env, &m->probe.job);
 }
 
