@@ -1,7 +1,7 @@
 /* read_ahead.c - see read_ahead.h. */
 #include "broker/core/tier/read_ahead.h"
 
-#define GROWTH 4
+#define GROWTH 8
 #define NOTE_US 5000000 /* a reader that needs longer for a chunk gains little from read-ahead */
 
 static uint64_t make_key(uint64_t partition_key, int64_t offset)

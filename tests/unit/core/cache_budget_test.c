@@ -115,7 +115,7 @@ TEST(waiting_readers_go_first_within_the_limit_of_downloads)
 
 TEST(read_ahead_grows_only_for_a_sequential_reader)
 {
-	static const int32_t depths[] = { 1, 4, 16, 30, 30 };
+	static const int32_t depths[] = { 1, 8, 30, 30, 30 };
 	static struct read_ahead r;
 
 	EXPECT_EQ(read_ahead_note_visit(&r, (struct chunk_visit){ 7, 0, 1, false }, 30, 0), 0);
