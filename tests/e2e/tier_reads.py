@@ -140,6 +140,25 @@ def remote_epochs_match_the_twin_on_leaders_and_followers():
                     expect_same(fetch, c, offset, broker, last_fetched_epoch=epoch)
 
 
+@test
+def readers_pass_the_holes_of_a_formerly_compacted_topic():
+    with Tiered(1, {**CONF, "log.cleaner.backoff.ms": 50}) as c:
+        c.create("t", rf=1, cleanup_policy="compact", internal_segment_bytes=16384, min_cleanable_dirty_ratio=0)
+        p = producer(c, batch_num_messages=1)
+        for n in range(200):
+            p.produce("t", make_value(n), key=str(n) if n % 15 < 9 or n > 150 else "same", partition=0)
+        expect_eq(p.flush(60 * PATIENCE), 0, "unsent records")
+        kept = [n for n in range(200) if n % 15 < 9 or n >= 149]
+        wait_for(lambda: [offset for offset, _ in read_records(c, "t")] == kept, 60, "compaction")
+        c.weir("configs", "set", "topics/t", "cleanup.policy=delete", "remote.storage.enable=true", "local.retention.bytes=1", "--yes")
+        c.wait_only_remote("t", 160)
+        expect_eq([fetch(c, "t", n)["records"][0][0] for n in range(200)],
+                  [next(k for k in kept if k >= n) for n in range(200)], "the first batch from each offset")
+        configure_group(c, "g", share_auto_offset_reset="earliest")
+        with ShareConsumer(c, "g", "t") as consumer:
+            expect_eq([r.offset for r in consumer.take(len(kept))], kept, "a share group's records")
+
+
 def check_outage(c):
     expect_eq((fetch(c, "t", 0)["error_code"], list_offset(c, "t", 0)["error_code"], get_offset(c, "t", EARLIEST)),
               (KAFKA_STORAGE_ERROR, KAFKA_STORAGE_ERROR, 0), "a fetch, a search by time and the log start")

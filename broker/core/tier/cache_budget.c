@@ -93,11 +93,9 @@ static struct cache_slot *find_victim(struct cache_budget *b, const struct cache
 	struct cache_slot *unfinished = NULL;
 
 	LIST_FOR (s, &b->pools[wanted->pool].held, struct cache_slot, node) {
-		if (b->is_pinned(s))
-			continue;
-		if (s->is_finished)
+		if (s->is_finished && !b->is_pinned(s))
 			return s;
-		if (!unfinished && must_yield(s, wanted))
+		if (!unfinished && must_yield(s, wanted) && !b->is_pinned(s))
 			unfinished = s;
 	}
 	return unfinished;

@@ -7,7 +7,6 @@
  * jobs and frees entries, and never inside a reader's call. */
 #include "broker/shard/tier/remote_cache.h"
 
-#include <pthread.h>
 #include <stdatomic.h>
 
 #include "broker/core/tier/cache_budget.h"
@@ -18,6 +17,7 @@
 #include "broker/shard/tier/remote_file.h"
 #include "broker/shard/tier/store_monitor.h"
 #include "common/base/log.h"
+#include "common/base/spin.h"
 #include "common/env/files_posix.h"
 
 #define INDEX_POOL_BYTES (8 << 20)
@@ -37,7 +37,7 @@
 #define INDEX_POSITION (-1)
 
 struct remote_cache {
-	pthread_mutex_t lock; /* also for the slots and the lists of decided entries */
+	atomic_flag lock; /* also for the slots and the lists of decided entries */
 	struct cache_budget budget;
 };
 
@@ -111,10 +111,10 @@ static void release_slot(struct entry *e)
 {
 	struct remote_cache *cache = e->home->cache;
 
-	pthread_mutex_lock(&cache->lock);
+	spin_lock(&cache->lock);
 	cache_budget_release(&cache->budget, &e->slot);
 	list_remove(&e->in_decided);
-	pthread_mutex_unlock(&cache->lock);
+	spin_unlock(&cache->lock);
 }
 
 /* Readers no longer find it, so they start another download. */
@@ -235,9 +235,9 @@ static void hold_entry(struct entry *e)
 	int64_t bytes = is_index(e) ? remote_index_count_bytes(&e->index) : e->chunk.bytes;
 
 	e->state = ENTRY_READY;
-	pthread_mutex_lock(&cache->lock);
+	spin_lock(&cache->lock);
 	cache_budget_hold(&cache->budget, &e->slot, bytes, e->used_us);
-	pthread_mutex_unlock(&cache->lock);
+	spin_unlock(&cache->lock);
 }
 
 static void fail_entry(struct entry *e)
@@ -344,7 +344,7 @@ static struct remote_reads *make_decision(struct remote_reads *r)
 
 	if (throttle_wait_us(&b->download_throttle, rate, now_us) > 0)
 		return NULL;
-	pthread_mutex_lock(&r->cache->lock);
+	spin_lock(&r->cache->lock);
 	slot = cache_budget_decide(&r->cache->budget);
 	if (slot) {
 		struct entry *e = CONTAINER_OF(slot, struct entry, slot);
@@ -354,7 +354,7 @@ static struct remote_reads *make_decision(struct remote_reads *r)
 		owner = e->home;
 		list_push_back(&owner->decided, &e->in_decided);
 	}
-	pthread_mutex_unlock(&r->cache->lock);
+	spin_unlock(&r->cache->lock);
 	return owner;
 }
 
@@ -362,11 +362,11 @@ static struct entry *pop_decided(struct remote_reads *r)
 {
 	struct entry *e;
 
-	pthread_mutex_lock(&r->cache->lock);
+	spin_lock(&r->cache->lock);
 	e = LIST_FIRST(&r->decided, struct entry, in_decided);
 	if (e)
 		list_remove(&e->in_decided);
-	pthread_mutex_unlock(&r->cache->lock);
+	spin_unlock(&r->cache->lock);
 	return e;
 }
 
@@ -446,13 +446,13 @@ static bool request_slot(struct entry *e, enum remote_need need, int dir)
 	struct remote_cache *cache = e->home->cache;
 	bool is_accepted = true;
 
-	pthread_mutex_lock(&cache->lock);
+	spin_lock(&cache->lock);
 	if (e->state == ENTRY_QUEUED && e->slot.state == SLOT_IDLE)
 		choose_pool(e, dir);
 	if (e->state == ENTRY_QUEUED || e->slot.state != SLOT_IDLE)
 		is_accepted = cache_budget_request(&cache->budget, &e->slot, need == REMOTE_AHEAD,
 						   e->used_us);
-	pthread_mutex_unlock(&cache->lock);
+	spin_unlock(&cache->lock);
 	return is_accepted;
 }
 
@@ -526,9 +526,9 @@ enum err remote_cache_get_chunk(const struct partition *p, uint64_t segment_id,
 
 static void finish_entry(struct entry *e)
 {
-	pthread_mutex_lock(&e->home->cache->lock);
+	spin_lock(&e->home->cache->lock);
 	e->slot.is_finished = true;
-	pthread_mutex_unlock(&e->home->cache->lock);
+	spin_unlock(&e->home->cache->lock);
 	request_schedule(e->home);
 }
 
@@ -575,7 +575,6 @@ static struct remote_cache *create_cache(const struct shard *s)
 		.loads_max = b->conf->tier.n_downloads,
 		.is_pinned = is_being_sent,
 	};
-	pthread_mutex_init(&cache->lock, NULL);
 	cache_budget_init(&cache->budget);
 	for (int i = 0; i < b->dirs->n; i++)
 		if (!b->dirs->v[i].is_unusable)
@@ -620,10 +619,8 @@ void remote_cache_free(struct shard *s)
 		return;
 	LIST_FOR (e, &r->entries, struct entry, in_entries)
 		free_entry(e);
-	if (s->id == 0) {
-		pthread_mutex_destroy(&r->cache->lock);
+	if (s->id == 0)
 		mem_free(r->cache);
-	}
 	strmap_fini(&r->by_key);
 	mem_free(r);
 }
