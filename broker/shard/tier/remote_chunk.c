@@ -149,6 +149,8 @@ enum err remote_chunk_read(const struct remote_chunk *c, struct read_range r, in
 	*out = (struct plog_read){ .first_offset = r.offset, .next_offset = r.offset };
 	if (e || span.n == 0 || span.next_offset > end)
 		return e ? e : ERR_NOT_FOUND;
+	if (span.n == BATCH_HEADER_BYTES && end < r.bound)
+		return ERR_NOT_FOUND; /* a later batch lets the reader advance */
 	if (span.next_offset > bound || (span.n > r.max_bytes && !r.min_one))
 		return ERR_OK;
 	e = extend_span(c, bound, r.max_bytes, &span);

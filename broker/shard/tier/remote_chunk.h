@@ -25,7 +25,7 @@ struct read_range { /* as for plog_read */
 	int64_t offset, bound, max_bytes;
 	bool min_one;
 };
-/* As plog_read_records.  ERR_NOT_FOUND: there is no batch at or after the offset. */
+/* As plog_read_records.  ERR_NOT_FOUND: the reader continues at `end`. */
 must_check enum err remote_chunk_read(const struct remote_chunk *, struct read_range, int64_t end,
 				      struct plog_read *);
 /* Leaves the result, whose offset must be -1, alone if no record in [from, end) is that young. */

@@ -7,7 +7,7 @@
 struct remote_index {
 	struct tier_chunk *chunks;
 	int32_t n_chunks;
-	int64_t hole_from, hole_to; /* a reader has found no batch in this range */
+	int64_t hole_from, hole_to; /* a reader has found no record in this range */
 	struct aborted aborted;
 	struct epoch_cache epochs;
 };

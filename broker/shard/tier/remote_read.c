@@ -66,7 +66,8 @@ static enum err read_chunk(const struct partition *p, const struct remote_segmen
 		return e;
 	e = remote_chunk_read(chunk, range, visit.end, out);
 	if (e == ERR_NOT_FOUND) {
-		index->hole_from = range.offset;
+		if (range.offset != index->hole_to)
+			index->hole_from = range.offset;
 		index->hole_to = visit.end;
 	} else if (e) {
 		return remote_cache_reject_chunk(chunk, e);
@@ -101,7 +102,8 @@ enum err remote_read_records(const struct partition *p, struct read_range *range
 		e = remote_cache_get_index(p, &segment, REMOTE_NOW, &index);
 		if (e)
 			return e;
-		if (range->offset < index->hole_from || range->offset >= index->hole_to) {
+		if (range->offset < index->hole_from || range->offset >= index->hole_to ||
+		    range->bound <= index->hole_to) {
 			e = read_chunk(p, &segment, index, *range, out);
 			if (!e && aborted)
 				*aborted = &index->aborted;
