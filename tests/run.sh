@@ -115,9 +115,11 @@ run_simulations() {
 	run_part sim sim-schedules $make sim-schedules
 	run_part sim sim-mirror $make sim-mirror N=20
 	run_part sim sim-balancer $make sim-balancer N=24
+	run_part sim sim-tiered $make sim-tiered N=200
 	run_part sim sim-twice $make sim-twice SEED=100 N=50
 	run_part sim asan-sim-mirror $asan sim-mirror SEED=21 N=4
 	run_part sim asan-sim-balancer $asan sim-balancer SEED=25 N=4
+	run_part sim asan-sim-tiered $asan sim-tiered SEED=201 N=20
 	run_part sim asan-sim $asan sim-swarm SEED=5000 N=500
 	run_part sim sim-swarm $make sim-swarm N=2000
 	run_part quick sim-swarm $make sim-swarm N=50

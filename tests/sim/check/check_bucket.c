@@ -62,17 +62,56 @@ static const Weir__TierIndex *read_index(const struct cluster *c, const struct r
 	return index;
 }
 
+static uint64_t find_newest_index(const struct cluster *c, const struct remote_log *r)
+{
+	uint64_t newest = 0;
+
+	STRMAP_FOR (slot, &c->world->bucket->objects) {
+		const struct bucket_object *o = slot->value;
+		struct tier_object name;
+
+		if (o->is_present && str_has_suffix(o->key, STR(".index")) &&
+		    parse_key(o->key, &name) && uuid_eq(name.topic_id, r->topic_id) &&
+		    name.partition == r->partition && name.id > newest)
+			newest = name.id;
+	}
+	return newest;
+}
+
+/* Whether a restore from the bucket would now read this object.  The metadata may be ahead. */
+static bool is_needed_by_restore(const struct cluster *c, const struct remote_log *r, uint64_t id)
+{
+	const Weir__TierIndex *newest, *at;
+	bool is_needed = false;
+	struct arena mem;
+
+	if (r->n_segments == 0 && r->checkpoint_id == 0)
+		return false;
+	arena_init(&mem, SIZE_MAX);
+	newest = at = read_index(c, r, find_newest_index(c, r), &mem);
+	while (at && (at->records ? at->records->base_offset : at->log_end) > newest->log_start) {
+		is_needed |= at->previous_id == id;
+		at = read_index(c, r, at->previous_id, &mem);
+	}
+	arena_fini(&mem);
+	return is_needed;
+}
+
 void check_bucket_write(void *cluster, const struct bucket_object *o, struct str bytes)
 {
 	struct cluster *c = cluster;
 	struct tier_object name;
+	const struct remote_log *r;
 	enum object_role role;
 
 	if (!parse_key(o->key, &name))
 		return;
 	memcpy(c->bucket_folder, o->key.at,
 	       size_min(strcspn(o->key.at, "/"), sizeof(c->bucket_folder) - 1));
-	role = find_role(remote_log_find(c->decided, name.topic_id, name.partition), name.id);
+	r = remote_log_find(c->decided, name.topic_id, name.partition);
+	role = find_role(r, name.id);
+	if (str_null(bytes) && role == OBJECT_GARBAGE && is_needed_by_restore(c, r, name.id))
+		rule_broken(95, "%s is removed, but the newest index needs it", o->key.at);
 	if (str_null(bytes) && (role == OBJECT_COMMITTED || role == OBJECT_UPLOAD))
 		rule_broken(95, "%s is removed, but is no garbage", o->key.at);
 	if (!str_null(bytes) && !str_null(o->bytes) && !str_eq(bytes, o->bytes))
@@ -180,22 +219,6 @@ void check_segment(const struct cluster *c, const struct truth *truth, const str
 }
 
 /* ---- the bucket's description of itself ----------------------------------------------------- */
-
-static uint64_t find_newest_index(const struct cluster *c, const struct remote_log *r)
-{
-	uint64_t newest = 0;
-
-	STRMAP_FOR (slot, &c->world->bucket->objects) {
-		const struct bucket_object *o = slot->value;
-		struct tier_object name;
-
-		if (o->is_present && str_has_suffix(o->key, STR(".index")) &&
-		    parse_key(o->key, &name) && uuid_eq(name.topic_id, r->topic_id) &&
-		    name.partition == r->partition && name.id > newest)
-			newest = name.id;
-	}
-	return newest;
-}
 
 static bool describes_topic(const Weir__TierIndex *index, const struct image_topic *t)
 {

@@ -417,6 +417,7 @@ mutant votes_of_the_living_are_taken controller/core/raft/raft_voters.c \
 . tests/sim/mutants/mutants_streams.sh
 
 . tests/sim/mutants/mutants_trash.sh
+. tests/sim/mutants/mutants_tier.sh
 . tests/sim/mutants/mutants_mirror.sh
 . tests/sim/mutants/mutants_share.sh
 

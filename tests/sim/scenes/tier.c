@@ -40,7 +40,6 @@ static void open_tiered(struct stage *s, struct staging how)
 	s->cluster->topic_conf[1] = "remote.copy.interval.ms=100";
 	s->padding_bytes = PADDING_BYTES;
 	open_stage(s, &how);
-	wait_uploaded(s);
 }
 
 static void upload_record(struct stage *s, const char *record)
@@ -158,8 +157,8 @@ static void a_deposed_leader_resumes_a_forgotten_upload(struct stage *s)
 static void aborted_records_stay_hidden_in_the_store(struct stage *s)
 {
 	open_tiered(s, (struct staging){ 0 });
-	set_topic_config(s, "local.retention.ms", "1");
 	open_txns(s, &(struct writing){ .moves = true, .timeout_ms = 1000 });
+	set_topic_config(s, "local.retention.ms", "1");
 	for (int round = 0; round < 3; round++) {
 		wait_in_txn(s, 3000);
 		writer_dies(s, W0);
@@ -247,18 +246,48 @@ static void a_trim_overtakes_a_download(struct stage *s)
 	expect(s, get_bucket(s)->n_removes == 1, "the trimmed segment to be deleted");
 }
 
-static void tiering_is_switched_off_and_on(struct stage *s)
+static void switch_off(struct stage *s)
 {
-	open_with_remote_records(s, (struct staging){ 0 });
 	set_topic_config(s, "remote.log.delete.on.disable", "true");
 	set_topic_config(s, "remote.storage.enable", "false");
 	check_await_uploads(s->cluster, WAIT_US);
+}
+
+static void tiering_is_switched_off_and_on(struct stage *s)
+{
+	open_with_remote_records(s, (struct staging){ 0 });
+	switch_off(s);
 	acked(s, "M3", ALL);
 	pass_ms(s, 2000);
 	expect_everywhere(s, "M3");
 	set_topic_config(s, "remote.storage.enable", "true");
 	upload_record(s, "M4");
 	wait_log(s, X, "");
+	close_tiered(s, 2);
+}
+
+static bool has_segment(const struct stage *s, const char *unused)
+{
+	(void)unused;
+	return get_remote(s) && get_remote(s)->n_segments > 0;
+}
+
+/* X's wrong clock stops its local retention, so only X still has M1 and M2. */
+static void tiering_resumes_at_the_start_of_the_followers(struct stage *s)
+{
+	open_tiered(s, (struct staging){ 0 });
+	upload_record(s, "M1");
+	upload_record(s, "M2");
+	skew_clock(s, X, 3600000);
+	set_topic_config(s, "local.retention.ms", "1");
+	wait_log(s, Y, "");
+	switch_off(s);
+	acked(s, "M3", ALL);
+	expect_log(s, X, "M1 M2 M3");
+	set_topic_config(s, "remote.storage.enable", "true");
+	stage_wait(s, has_segment, "", "the first segment");
+	kill_node(s, X);
+	wait_new_leader(s, X);
 	close_tiered(s, 2);
 }
 
@@ -346,6 +375,8 @@ const struct scene tier_scenes[] = {
 	{ "retention_by_size_counts_each_record_once", retention_by_size_counts_each_record_once },
 	{ "a_trim_overtakes_a_download", a_trim_overtakes_a_download },
 	{ "tiering_is_switched_off_and_on", tiering_is_switched_off_and_on },
+	{ "tiering_resumes_at_the_start_of_the_followers",
+	  tiering_resumes_at_the_start_of_the_followers },
 	{ "remote_records_outlive_a_move_and_a_restart",
 	  remote_records_outlive_a_move_and_a_restart },
 	{ "an_unclean_leader_continues_the_remote_log",
