@@ -148,6 +148,8 @@ static struct kerr_why begin_upload(struct change *c, const Weir__AlterTier *m)
 	abandon_upload(c);
 	c->to.upload_id = (uint64_t)c->to.version << 32 | m->nonce;
 	c->to.upload_keep_ms = m->keep_ms;
+	if (c->to.deleted_ms) /* unlike this request, the deletion waited for no confirmed clock */
+		c->to.deleted_ms = get_time_after(c, 0);
 	return fine;
 }
 

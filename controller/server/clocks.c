@@ -111,6 +111,26 @@ void clocks_tell_time(struct node *n, Weir__ClusterTime *m)
 	m->wall_ms = now_ms + n->clocks.majority.offset_ms;
 	m->is_confirmed = n->clocks.majority.is_confirmed;
 	m->tolerance_ms = n->options->clock_tolerance_ms;
+	if (m->is_confirmed)
+		n->clocks.confirmed = n->clocks.majority;
+}
+
+int64_t clocks_estimate_time(struct node *n)
+{
+	Weir__ClusterTime time;
+
+	clocks_tell_time(n, &time);
+	if (n->clocks.confirmed.is_confirmed)
+		return env_mono_ms(n->env) + n->clocks.confirmed.offset_ms;
+	return i64_max(time.wall_ms, env_wall_ms(n->env));
+}
+
+bool clocks_await_majority(struct node *n)
+{
+	if (n->clocks.awaited_until_ms == 0)
+		n->clocks.awaited_until_ms = env_mono_ms(n->env) + n->options->session_timeout_ms;
+	return !n->clocks.confirmed.is_confirmed &&
+	       env_mono_ms(n->env) < n->clocks.awaited_until_ms;
 }
 
 Weir__ClusterClocks *clocks_describe(struct node *n, struct arena *mem)

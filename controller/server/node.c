@@ -125,15 +125,6 @@ void node_free(struct node *n)
 
 /* ---- submit ---------------------------------------------------------------------------------- */
 
-/* In doubt the later time, which keeps objects longer. */
-static int64_t get_cluster_ms(struct node *n)
-{
-	Weir__ClusterTime time;
-
-	clocks_tell_time(n, &time);
-	return time.is_confirmed ? time.wall_ms : i64_max(time.wall_ms, env_wall_ms(n->env));
-}
-
 /* The one way in: brokers, the CLI and our own timers all come through here, one
  * after the other. */
 int32_t node_submit(struct node *n, const struct ctl_cmd *cmd, const struct asked_by *by)
@@ -153,7 +144,7 @@ int32_t node_submit(struct node *n, const struct ctl_cmd *cmd, const struct aske
 	ctl_result_init(&p->result, &p->arena);
 	links_await(n, &p->arena, cmd, &awaiting);
 	if (cmd->wall_ms && (n->ctl.image->remote_logs || cmd->kind == CTL_ALTER_TIER))
-		awaiting.cluster_ms = get_cluster_ms(n);
+		awaiting.cluster_ms = clocks_estimate_time(n);
 	ctl_decide(&n->ctl, &awaiting, &p->result);
 	code = p->result.status.code;
 	if (cmd->kind == CTL_REGISTER && code != KERR_NONE)

@@ -31,6 +31,11 @@ void rpc_tier_call(struct session *s, uint64_t id, const Weir__Request *q)
 			"only a broker changes a remote log, on its registered connection");
 		return;
 	}
+	if (clocks_await_majority(n)) { /* a wrong time would decide when objects are deleted */
+		node_reply_error(s->rpc, id, KERR_THROTTLING_QUOTA_EXCEEDED,
+				 "the controller has not compared the nodes' clocks yet");
+		return;
+	}
 	text_init(&why, text, sizeof(text));
 	for (int32_t i = 0; i < n->ctl.image->n_voters && !cmd.old_voter; i++)
 		if (!quorum_knows(n->quorum, n->ctl.image->voters[i].id, QUORUM_REMOTE_LOGS, &why))

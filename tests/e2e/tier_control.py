@@ -88,6 +88,7 @@ def health_names_an_outage_a_missing_object_and_a_stuck_upload():
             wait_finding(c, "warning broker 1 cannot use the object store .*records stay on its disks")
             wait_for(lambda: read_metric(c, "pending_bytes") > 0 and not read_metric(c, "store_up"), 30, "the outage in the metrics")
             wait_finding(c, "t-0 has waited for an upload")
+            wait_finding(c, "warning broker 1 fails to read", "remote reads")
         c.wait_uploaded("t", 150)
         wait_finding(c, "^ok")
         wait_for(lambda: read_metric(c, "remote_bytes") > 150000, 30, "the remote size")

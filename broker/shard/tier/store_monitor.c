@@ -16,6 +16,7 @@
 #define EARLY_MS 100 /* between attempts while the metadata or a new store's id is awaited */
 #define EARLY_PROBES 100
 #define SILENT_MS 30000
+#define READ_FAULT_MS 10000
 
 enum store_state { UNCHECKED, USABLE, FAILING, FOREIGN };
 
@@ -39,6 +40,7 @@ struct store_monitor {
 	bool is_stopping;
 	/* The rest is shared by the shards. */
 	_Atomic uint64_t id;
+	_Atomic int64_t reads_fail_until_ms; /* monotonic */
 	_Atomic int64_t operations[STORE_USES], errors[STORE_USES], bytes[STORE_USES];
 	struct store_faults faults;
 };
@@ -57,6 +59,8 @@ void store_monitor_note_result(struct shard *s, const struct store_result *r)
 	atomic_fetch_add(&m->operations[r->use], 1);
 	atomic_fetch_add(r->error ? &m->errors[r->use] : &m->bytes[r->use],
 			 r->error ? 1 : r->bytes);
+	if (r->error && r->use == STORE_DOWNLOAD)
+		atomic_store(&m->reads_fail_until_ms, env_mono_ms(s->env) + READ_FAULT_MS);
 	if (atomic_load(&m->id) != 0) /* in another store every object is missing */
 		store_faults_note(&m->faults, r, env_mono_ms(s->env));
 }
@@ -195,6 +199,11 @@ static bool is_silent(const struct store_monitor *m)
 	return env_mono_ms(m->env) - m->probed_ms > m->period_ms + SILENT_MS;
 }
 
+static bool is_up(const struct store_monitor *m)
+{
+	return m->state == USABLE && !is_silent(m);
+}
+
 static const char *describe_disks(const struct store_monitor *m, struct arena *mem)
 {
 	const struct dirs *dirs = m->broker->dirs;
@@ -236,6 +245,12 @@ void store_monitor_report(const struct broker *b, struct arena *mem, Weir__NodeF
 			     "broker %d has not read the object store's id yet", self);
 	else
 		store_faults_report(&m->faults, b->shards[0], disks, mem, all);
+	if (env_mono_ms(m->env) < atomic_load(&m->reads_fail_until_ms) ||
+	    (!is_up(m) && tier_survey_get_totals(m->survey).segments > 0))
+		findings_add(mem, all, CHECK_REMOTE_READS, GRADE_WARNING,
+			     "broker %d fails to read from the object store, so readers of remote "
+			     "records wait",
+			     self);
 	tier_survey_report(m->survey, disks, mem, all);
 	findings_add(mem, all, CHECK_TIER, GRADE_OK,
 		     "the object store responds, and no upload is overdue");
@@ -247,7 +262,7 @@ void store_monitor_get_metrics(const struct broker *b, struct store_metrics *out
 
 	if (!m)
 		return;
-	out->is_up = m->state == USABLE && !is_silent(m);
+	out->is_up = is_up(m);
 	out->totals = tier_survey_get_totals(m->survey);
 	for (int use = 0; use < STORE_USES; use++) {
 		out->operations[use] = atomic_load(&m->operations[use]);

@@ -185,9 +185,9 @@ static struct str describe_trouble(const struct tier_survey *s, enum trouble tro
 	if (trouble == GAP)
 		return arena_printf(mem,
 				    "lacks offsets %lld to %lld between the tiers, so readers and "
-				    "uploads wait: "
-				    "save what the store has with `weir tier restore`, then `weir "
-				    "topics trim` below %lld",
+				    "uploads wait: move the leader to a replica that has them; if "
+				    "none does, save what the store has with `weir tier restore`, "
+				    "then `weir topics trim` below %lld",
 				    (long long)p->remote_end, (long long)p->local_start - 1,
 				    (long long)p->local_start);
 	if (trouble == COMPACTED)

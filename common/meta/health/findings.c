@@ -23,6 +23,7 @@ const struct node_check_info node_checks[NODE_CHECKS] = {
 	[CHECK_TOKEN_KEYS] = { "token keys", NULL, NULL },
 	[CHECK_MIRRORS] = { "mirrors", NULL, "mirror list" },
 	[CHECK_TIER] = { "tiered storage", NULL, "tier status" },
+	[CHECK_REMOTE_READS] = { "remote reads", NULL, NULL },
 	[CHECK_DEAD_LETTERS] = { "dead letters", NULL, NULL },
 	[CHECK_AUDIT] = { "audit log", NULL, "audit --category gap" },
 	[CHECK_BALANCE] = { "balance", NULL, "balancer plan" },

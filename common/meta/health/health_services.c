@@ -54,6 +54,9 @@ void health_judge_services(const struct image *im, struct health *h)
 
 	h->services[SERVICE_WRITES] = judge_service(h, CHECK_WRITES, is_unserved || h->is_refusing);
 	h->services[SERVICE_READS] = judge_service(h, CHECK_SERVING, is_unserved);
+	if (get_grade(h, node_checks[CHECK_REMOTE_READS].name, GRADE_OK) != GRADE_OK)
+		h->services[SERVICE_READS] =
+			grade_combine(h->services[SERVICE_READS], GRADE_UNKNOWN);
 	h->services[SERVICE_COMMITS] =
 		judge_service(h, CHECK_COMMITS, offsets.offline + offsets.under_min > 0);
 }
