@@ -159,5 +159,6 @@ Weir__ClusterClocks *clocks_describe(struct node *n, struct arena *mem)
 void clocks_forget(struct node *n)
 {
 	n->clocks.majority = (struct clock_majority){ 0 };
+	n->clocks.awaited_until_ms = 0;
 	env_set_cluster_time(n->env, 0, 0);
 }
