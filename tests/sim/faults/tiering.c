@@ -70,7 +70,13 @@ static void add_topic_config(struct cluster *c, const char *assignment)
 void tiering_set_up(const struct swarm *s, struct cluster *c)
 {
 	static const int64_t task_ms[] = { 20, 100, 300 }, trash_ms[] = { 0, 1000, 30000 };
-	static const int cache_bytes[] = { 1, 100000, 1 << 30 };
+	static const int cache_bytes[] = { 1, 5000, 100000, 1 << 30 };
+	static const char *const limits[] = {
+		"remote.log.reader.threads=1",
+		"remote.log.manager.copier.thread.pool.size=1",
+		"remote.log.manager.fetch.max.bytes.per.second=500000",
+		"remote.log.manager.copy.max.bytes.per.second=100000",
+	};
 	static const char *const local[] = { "local.retention.ms=1", "local.retention.ms=300",
 					     "local.retention.bytes=5000" };
 	static const char *const interval[] = { "remote.copy.interval.ms=200",
@@ -85,8 +91,10 @@ void tiering_set_up(const struct swarm *s, struct cluster *c)
 	/* A majority of clocks may jump from half an hour behind to half an hour ahead. */
 	tiering_add_store(c, drawn_task_ms, c->has_true_clocks ? 10000 : 2 * HOUR_MS,
 			  DRAW(p, trash_ms));
-	for (int i = 0; i < c->n_brokers; i++)
+	for (int i = 0; i < c->n_brokers; i++) {
 		sim_node_option(c->broker[i], "remote.log.cache.bytes=%d", DRAW(p, cache_bytes));
+		sim_node_option(c->broker[i], "%s", DRAW(p, limits));
+	}
 	if (s->every_us[FAULT_TIER_CONFIG] <= 0 || prng_chance(p, 3, 4))
 		add_topic_config(c, "remote.storage.enable=true");
 	add_topic_config(c, DRAW(p, local));

@@ -352,6 +352,17 @@ static void an_undeleted_topic_has_its_remote_records(struct stage *s)
 	close_tiered(s, 0);
 }
 
+static void the_index_of_a_deletion_arrives_after_the_undelete(struct stage *s)
+{
+	open_with_remote_records(s, (struct staging){ 0 });
+	get_bucket(s)->are_puts_late = true;
+	delete_topic(s);
+	stage_wait(s, has_late_write, "", "a put that times out");
+	undelete_topic(s);
+	get_bucket(s)->are_puts_late = false;
+	close_tiered(s, 0);
+}
+
 static void a_deleted_topic_leaves_no_object(struct stage *s)
 {
 	open_with_remote_records(s, (struct staging){ 0 });
@@ -382,6 +393,8 @@ const struct scene tier_scenes[] = {
 	{ "an_unclean_leader_continues_the_remote_log",
 	  an_unclean_leader_continues_the_remote_log },
 	{ "an_undeleted_topic_has_its_remote_records", an_undeleted_topic_has_its_remote_records },
+	{ "the_index_of_a_deletion_arrives_after_the_undelete",
+	  the_index_of_a_deletion_arrives_after_the_undelete },
 	{ "a_deleted_topic_leaves_no_object", a_deleted_topic_leaves_no_object },
 	{ NULL, NULL },
 };
