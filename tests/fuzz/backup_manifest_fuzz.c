@@ -1,5 +1,5 @@
 /* backup_manifest_fuzz.c - arbitrary bytes as a manifest, as they are and behind a right checksum:
- * an accepted one is safe to build paths from, and survives packing.  The same bytes as a catalog. */
+ * an accepted one is safe to build paths from, and survives packing.  Also as a catalog. */
 #include "common/base/arena_pb.h"
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"

@@ -182,7 +182,7 @@ void workload_play_consumer(struct workload_task *task)
 	}
 }
 
-/* It pauses until its next records have left the disks, so that faults meet reads from the store. */
+/* It pauses until its next records have left the disks, so that faults meet remote reads. */
 void workload_play_lagging_consumer(struct workload_task *task)
 {
 	rd_kafka_topic_partition_list_t *next = NULL;
