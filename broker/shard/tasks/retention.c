@@ -139,6 +139,7 @@ static enum err run_step(struct log_change *c, struct plog *log)
 	if (r->expiry.is_continued && !r->sync_err)
 		plog_note_delete_synced(log);
 	r->snapshot_err = ERR_OK;
+	plog_set_config(log, &r->expiry.allowed); /* local retention may be shorter */
 	if (r->snapshot &&
 	    (r->lacks_snapshot || plog_expires(log, r->expiry.bound, r->expiry.now_ms)))
 		r->snapshot_err = producers_copy_write(r->env, r->snapshot);

@@ -44,3 +44,6 @@ by scene/aborted_records_stay_hidden_in_the_store
 mutant an_index_lacks_its_aborted_transactions broker/shard/tier/upload.c 's/copy_aborted\(u, &p->aborted\);//'
 by scene/an_unclean_leader_continues_the_remote_log
 mutant a_diverged_log_continues_the_remote_log broker/shard/tier/local_log.c 's/return own == uploaded/return true/'
+by scene/a_producer_outlives_its_local_records
+mutant local_retention_writes_no_producer_snapshot broker/shard/tasks/retention.c \
+	's/plog_set_config\(log, &r->expiry.allowed\);//'

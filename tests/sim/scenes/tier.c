@@ -310,6 +310,20 @@ static void remote_records_outlive_a_move_and_a_restart(struct stage *s)
 	close_tiered(s, 0);
 }
 
+static void a_producer_outlives_its_local_records(struct stage *s)
+{
+	open_tiered(s, (struct staging){ .rf = 1 });
+	set_topic_config(s, "local.retention.ms", "1");
+	acked_as(s, "M1", 0);
+	wait_log(s, X, "");
+	kill_node(s, X);
+	start_node(s, X);
+	wait_whole(s);
+	wait_leader(s, X);
+	acked_as(s, "M1", 0);
+	expect(s, end_offset(s, X) == 1, "the retry to be a duplicate");
+}
+
 /* X has no record at offset 1, or in the second step others than the store. */
 static void an_unclean_leader_continues_the_remote_log(struct stage *s)
 {
@@ -390,6 +404,7 @@ const struct scene tier_scenes[] = {
 	  tiering_resumes_at_the_start_of_the_followers },
 	{ "remote_records_outlive_a_move_and_a_restart",
 	  remote_records_outlive_a_move_and_a_restart },
+	{ "a_producer_outlives_its_local_records", a_producer_outlives_its_local_records },
 	{ "an_unclean_leader_continues_the_remote_log",
 	  an_unclean_leader_continues_the_remote_log },
 	{ "an_undeleted_topic_has_its_remote_records", an_undeleted_topic_has_its_remote_records },
