@@ -285,6 +285,23 @@ def trimmed_records_and_deleted_topics_return_on_request():
 
 
 @test
+def a_restore_knows_changes_that_the_store_has_not_seen():
+    with Tiered(1) as c:
+        c.create_tiered("t")
+        upload(c, "t", 5, 10)
+        with c.store_outage():
+            stale = ("--store", f"{c.store_url}.away")
+            write_records(c, "t", range(10, 20))
+            c.weir("topics", "trim", "t-0", "--before", "15", "--yes")
+            c.weir("topics", "delete", "t", "--yes")
+            tier(c, "restore", "t", *stale, code=MISSING, says="--deleted")
+            c.weir("topics", "undelete", "t", "--as", "u")
+            expect_eq(pick(tier(c, "restore", "u", "--as", "v", *stale), "start", "end"), [(15, 15)], "the range")
+            tier(c, "restore", "u", "--as", "w", "--trimmed", *stale, says="offsets 10 to 14")
+        expect_eq(read_records(c, "w"), make_records(range(10)), "the trimmed records")
+
+
+@test
 def segments_of_several_chunks_are_restored_from_s3():
     with Minio() as s3:
         config = ("--store-config", s3.write_config("weir"))

@@ -3,6 +3,9 @@
 
 #include "common/base/text.h"
 #include "common/meta/topic_names.h"
+#include "controller/cli/client/dispatch.h"
+
+#define OFFSETS_TIMEOUT_MS 3000
 
 bool tiered_is_switched_on(const struct image_topic *t, const char *config)
 {
@@ -55,6 +58,18 @@ struct tiered_partitions tiered_list_partitions(struct cli *cli, const struct im
 							   .log = log });
 	}
 	return all;
+}
+
+const struct partition_task *tiered_query_offsets(struct cli *cli, struct tiered_partitions all,
+						  int64_t timestamp)
+{
+	struct partition_tasks tasks = { 0 };
+
+	for (int i = 0; i < all.n; i++)
+		dispatch_add_task(cli, &tasks, str_of(all.v[i].name), all.v[i].number,
+				  all.v[i].topic ? DISPATCH_LEADER : DISPATCH_SKIP, timestamp);
+	dispatch_list_offsets(cli, &tasks, UP_TO_HIGH_WATERMARK, OFFSETS_TIMEOUT_MS);
+	return tasks.v;
 }
 
 int tiered_report_missing(struct cli *cli, const char *topic)

@@ -19,6 +19,10 @@ struct tiered_partitions {
 
 /* Those of the topics whose names or ids are the command's arguments; without any, all. */
 struct tiered_partitions tiered_list_partitions(struct cli *, const struct image *);
+/* ListOffsets at their leaders: one task for each, in the same order. */
+struct partition_task;
+const struct partition_task *tiered_query_offsets(struct cli *, struct tiered_partitions,
+						  int64_t timestamp);
 bool tiered_is_switched_on(const struct image_topic *, const char *config);
 int tiered_report_missing(struct cli *, const char *topic); /* returns the exit code */
 void tiered_add_time_cell(struct out *, int64_t wall_ms);   /* below 0: none */

@@ -7,21 +7,7 @@
 
 #include <stdio.h>
 
-#define OFFSETS_TIMEOUT_MS 3000
-
 /* ---- of a cluster ---------------------------------------------------------------------------- */
-
-static const struct partition_task *query_offsets(struct cli *cli, struct tiered_partitions all,
-						  int64_t timestamp)
-{
-	struct partition_tasks tasks = { 0 };
-
-	for (int i = 0; i < all.n; i++)
-		dispatch_add_task(cli, &tasks, str_of(all.v[i].name), all.v[i].number,
-				  all.v[i].topic ? DISPATCH_LEADER : DISPATCH_SKIP, timestamp);
-	dispatch_list_offsets(cli, &tasks, UP_TO_HIGH_WATERMARK, OFFSETS_TIMEOUT_MS);
-	return tasks.v;
-}
 
 static const char *get_state(const struct tiered_partition *p)
 {
@@ -85,8 +71,8 @@ static int print_cluster(struct cli *cli, const struct view *v)
 		{ "GARBAGE", "garbage", OUT_RIGHT },   { "ID", "topic_id", OUT_WIDE },
 	};
 	struct tiered_partitions all = tiered_list_partitions(cli, v->image);
-	const struct partition_task *starts = query_offsets(cli, all, LIST_EARLIEST_LOCAL);
-	const struct partition_task *ends = query_offsets(cli, all, LIST_LATEST);
+	const struct partition_task *starts = tiered_query_offsets(cli, all, LIST_EARLIEST_LOCAL);
+	const struct partition_task *ends = tiered_query_offsets(cli, all, LIST_LATEST);
 	struct out o;
 
 	if (all.n == 0 && cli->n_args > 0)

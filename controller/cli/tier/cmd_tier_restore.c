@@ -57,6 +57,26 @@ static bool is_half_restored(const struct stored_topic *t)
 	return false;
 }
 
+/* The store learns of a trim, a deletion or a new name seconds later than the metadata. */
+static void update_from_metadata(struct stored_topic *t, const struct image *image, struct cli *cli)
+{
+	REMOTE_LOGS_FOR (log, image, t->id) {
+		Weir__TierIndex *head = log->partition < t->n_partitions
+						? t->partitions[log->partition].head
+						: NULL;
+		struct str name = remote_logs_get_topic_name(image, t->id);
+
+		if (!head || str_null(name))
+			continue;
+		t->name = cli_z(cli, name);
+		t->is_deleted = log->deleted_ms != 0 || !log->is_open;
+		if (log->is_open) {
+			head->log_start = i64_max(head->log_start, log->start);
+			head->log_end = i64_max(head->log_end, log->start);
+		}
+	}
+}
+
 static int choose_cluster(struct tier_restore *r)
 {
 	for (int i = 0; i < r->catalog.n_topics; i++) {
@@ -207,6 +227,12 @@ static int64_t count_missing(const struct restore_source *s)
 	return n;
 }
 
+static bool was_trimmed_before_upload(const struct stored_partition *p, const struct extent *e)
+{
+	return e->problem && strcmp(e->problem, EXTENT_NO_OBJECT) == 0 && p->head &&
+	       e->end <= p->head->log_start;
+}
+
 static void report_losses(struct tier_restore *r, const struct chosen_topic *c, int32_t number)
 {
 	const struct stored_partition *p = &c->stored->partitions[number];
@@ -222,7 +248,13 @@ static void report_losses(struct tier_restore *r, const struct chosen_topic *c, 
 			text_of_user(r->cli,
 				     catalog_format_key(b, p, p->objects[0].name.id, TIER_LOG)));
 	for (int i = 0; i < list->n; i++)
-		if (list->v[i].problem)
+		if (was_trimmed_before_upload(p, &list->v[i]))
+			fprintf(stderr,
+				"warning: %s-%d: %s; weir trash restore may have those that were "
+				"not uploaded\n",
+				text_of_user(r->cli, c->stored->name), number,
+				extent_describe_gap(b, &list->v[i]));
+		else if (list->v[i].problem)
 			report_loss(r, c->stored, number, extent_describe_gap(b, &list->v[i]));
 }
 
@@ -396,6 +428,8 @@ static int run_restore(struct tier_restore *r)
 	if (code)
 		return code;
 	r->catalog = catalog_load(&r->context.bucket, cli_flag(cli, "cluster-id"));
+	for (int i = 0; i < r->catalog.n_topics; i++)
+		update_from_metadata(&r->catalog.topics[i], r->run.cluster.view.image, cli);
 	code = bucket_report_failure(&r->context.bucket);
 	code = code ? code : choose_cluster(r);
 	for (int i = 0; !code && i < i32_max(cli->n_args, 1); i++)

@@ -7,6 +7,7 @@
 #include "controller/cli/backup/backup_progress.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/dispatch.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/tiered.h"
@@ -21,6 +22,7 @@ struct partition_check {
 	struct stored_partition stored;
 	const struct remote_log *log; /* NULL: it has none, or there is no cluster */
 	struct extents expected;
+	int64_t local_start; /* of its leader; -1: unknown; 0 for a deleted topic */
 };
 
 struct problem {
@@ -114,6 +116,8 @@ static void select_from_bucket(struct verification *v)
 static void select_from_metadata(struct verification *v)
 {
 	struct tiered_partitions all = tiered_list_partitions(v->cli, v->before);
+	const struct partition_task *starts =
+		tiered_query_offsets(v->cli, all, LIST_EARLIEST_LOCAL);
 
 	for (int i = 0; i < all.n; i++) {
 		const struct tiered_partition *p = &all.v[i];
@@ -125,8 +129,11 @@ static void select_from_metadata(struct verification *v)
 			if (uuid_eq(v->catalog.topics[k].id, p->topic_id) &&
 			    p->number < v->catalog.topics[k].n_partitions)
 				stored = v->catalog.topics[k].partitions[p->number];
-		if (log || p->is_enabled)
-			add_check(v, p->name, stored, log);
+		if (!log && !p->is_enabled)
+			continue;
+		add_check(v, p->name, stored, log);
+		v->checks[v->n_checks - 1].local_start =
+			p->topic ? dispatch_get_offset(&starts[i]) : 0;
 	}
 }
 
@@ -220,6 +227,21 @@ static uint64_t get_newest_id(const struct remote_log *log)
 	return remote_log_get_segment(log, log->n_segments - 1).id;
 }
 
+/* `now` was read after the local start, so an upload in between shows no gap. */
+static void judge_local_start(struct verification *v, const struct partition_check *c,
+			      const struct remote_log *now)
+{
+	if (c->local_start < 0)
+		add_problem(v, c->name, GRADE_UNKNOWN,
+			    "its leader does not say where its local log starts");
+	else if (now->n_segments > 0 && c->local_start > now->end)
+		add_problem(v, c->name, GRADE_CRITICAL,
+			    bucket_printf(&v->bucket,
+					  "offsets %lld to %lld are missing between the tiers; see "
+					  "weir cluster check",
+					  (long long)now->end, (long long)c->local_start - 1));
+}
+
 static void judge_by_metadata(struct verification *v, const struct partition_check *c)
 {
 	const struct stored_partition *p = &c->stored;
@@ -237,6 +259,7 @@ static void judge_by_metadata(struct verification *v, const struct partition_che
 		add_problem(v, c->name, GRADE_UNKNOWN, "it was deleted during the check");
 		return;
 	}
+	judge_local_start(v, c, now);
 	report_gaps(v, c, c->expected, now->start, now->end);
 	if (v->n_problems > n_problems)
 		return;
@@ -379,6 +402,8 @@ static void print_text(const struct verification *v)
 	}
 	for (int i = 0; i < v->n_unowned; i++)
 		printf("no owner, so no broker will delete it: %s\n", v->unowned[i]);
+	if (v->n_unowned > 0)
+		puts("after a recovery of the metadata, these may be the only copies of records");
 	printf("%s: partitions %d, segments %lld, %s, checked against %s\n",
 	       health_format_outcome(v->grade), v->n_checks, (long long)v->n_segments,
 	       text_of_bytes(cli, v->bytes),

@@ -21,7 +21,7 @@ static void prepend_extent(struct builder *b, struct extent e)
 static void prepend_gap(struct builder *b, int64_t base, const char *problem)
 {
 	prepend_extent(b, (struct extent){ .base = base,
-					   .problem = problem ? problem : "no object has them" });
+					   .problem = problem ? problem : EXTENT_NO_OBJECT });
 }
 
 static const char *describe_object(struct builder *b, uint64_t id, enum tier_part part,
