@@ -103,6 +103,20 @@ def health_names_an_outage_a_missing_object_and_a_stuck_upload():
 
 
 @test
+def health_says_when_an_outage_fills_the_disks():
+    """The general forecast still counts on local retention here, because no segment is full."""
+    with Tiered(1, {**QUICK, "remote.log.manager.task.interval.ms": 200}) as c:
+        c.create_tiered("t", internal_segment_bytes=None)
+        wait_for(c.list_objects, 30, "a checkpoint")
+
+        def write_and_check():
+            write_records(c, "t", range(10), size=100000)
+            return any("at this rate will be full in" in i["detail"] for i in c.json("cluster", "check", check=False)["items"])
+        with c.store_outage():
+            wait_for(write_and_check, 60, "a forecast")
+
+
+@test
 def a_gap_between_the_tiers_is_critical_until_it_is_trimmed():
     with Tiered(1, QUICK) as c:
         c.create_tiered("t")

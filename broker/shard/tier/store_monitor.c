@@ -17,6 +17,7 @@
 #define EARLY_PROBES 100
 #define SILENT_MS 30000
 #define READ_FAULT_MS 10000
+#define FORECAST_S_MAX (INT64_C(365) * 86400)
 
 enum store_state { UNCHECKED, USABLE, FAILING, FOREIGN };
 
@@ -204,20 +205,32 @@ static bool is_up(const struct store_monitor *m)
 	return m->state == USABLE && !is_silent(m);
 }
 
+/* The disk forecast averages over an hour and counts on local retention, so early in an outage it
+ * is far too hopeful.  INT64_MAX: the directory does not fill. */
+static int64_t estimate_ms_to_full(const struct store_monitor *m, int dir)
+{
+	const struct dir *d = &m->broker->dirs->v[dir];
+	int64_t room = atomic_load(&d->free_bytes) - atomic_load(&m->broker->free_bytes_min);
+	int64_t rate = tier_survey_get_write_rate(m->survey, dir);
+	int64_t forecast_ms = atomic_load(&d->full_at_ms);
+	int64_t ms = forecast_ms > 0 ? forecast_ms - env_wall_ms(m->env) : INT64_MAX;
+
+	if (rate > 0 && atomic_load(&d->total_bytes) > 0 && room / rate < FORECAST_S_MAX)
+		ms = i64_min(ms, room / rate * 1000);
+	return i64_max(ms, 0);
+}
+
 static const char *describe_disks(const struct store_monitor *m, struct arena *mem)
 {
-	const struct dirs *dirs = m->broker->dirs;
-	int64_t first_ms = INT64_MAX;
+	int64_t ms = INT64_MAX;
 
-	for (int i = 0; i < dirs->n; i++) {
-		int64_t full_at_ms = atomic_load(&dirs->v[i].full_at_ms);
-
-		first_ms = full_at_ms > 0 ? i64_min(first_ms, full_at_ms) : first_ms;
-	}
-	if (first_ms == INT64_MAX)
+	for (int dir = 0; dir < m->broker->dirs->n; dir++)
+		ms = i64_min(ms, estimate_ms_to_full(m, dir));
+	if (ms == INT64_MAX)
 		return "; records stay on its disks, which are not forecast to fill yet";
-	return arena_printf(mem, "; records stay on its disks, which will be full in %s",
-			    words_of_duration(mem, i64_max(first_ms - env_wall_ms(m->env), 0)))
+	return arena_printf(mem,
+			    "; records stay on its disks, which at this rate will be full in %s",
+			    words_of_duration(mem, ms))
 		.at;
 }
 

@@ -24,6 +24,7 @@ struct suspect {
 };
 struct survey_result {
 	struct tier_totals totals;
+	int64_t written[BROKER_DIRS_MAX]; /* by all tiered replicas, since their logs were opened */
 	struct suspect suspects[TROUBLES]; /* the one that has had it longest */
 };
 struct tier_survey {
@@ -36,6 +37,7 @@ struct tier_survey {
 	bool has_more, is_stopping;
 	int64_t period_ms, finished_ms;
 	struct survey_result next, last;
+	int64_t bytes_per_second[BROKER_DIRS_MAX]; /* between the last two surveys */
 };
 
 static void note_suspect(struct tier_survey *s, enum trouble trouble, const struct partition *p,
@@ -88,6 +90,8 @@ static void visit_partition(struct partition *p, void *arg)
 	const struct image_topic *t;
 	const struct remote_log *r;
 
+	if (p->state == PARTITION_OPEN && p->conf.remote_storage)
+		s->next.written[p->dir] += plog_written(p->log);
 	if (p->state != PARTITION_OPEN || !partition_is_leader(p))
 		return;
 	if ((r = remote_log_find(p->shard->image, p->topic_id, p->number))) {
@@ -111,12 +115,22 @@ static void visit_shard(struct call *call)
 	call_return(call);
 }
 
+static void update_rates(struct tier_survey *s)
+{
+	int64_t ms = i64_max(env_mono_ms(s->env) - s->finished_ms, 1);
+
+	for (int dir = 0; dir < BROKER_DIRS_MAX; dir++)
+		s->bytes_per_second[dir] =
+			i64_max(s->next.written[dir] - s->last.written[dir], 0) * 1000 / ms;
+}
+
 static void on_visited(struct call *call)
 {
 	struct tier_survey *s = CONTAINER_OF(call, struct tier_survey, call);
 	bool is_finished = !s->has_more && ++s->shard == s->broker->n_shards;
 
 	if (is_finished) {
+		update_rates(s);
 		s->last = s->next;
 		s->next = (struct survey_result){ 0 };
 		s->shard = 0;
@@ -159,6 +173,11 @@ void tier_survey_stop(struct tier_survey *s)
 struct tier_totals tier_survey_get_totals(const struct tier_survey *s)
 {
 	return s->last.totals;
+}
+
+int64_t tier_survey_get_write_rate(const struct tier_survey *s, int dir)
+{
+	return s->bytes_per_second[dir];
 }
 
 static const char *explain_not_open(const struct broker *b, struct arena *mem)

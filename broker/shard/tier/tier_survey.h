@@ -6,6 +6,8 @@
 struct tier_survey *tier_survey_start(struct broker *, int64_t period_ms);
 void tier_survey_stop(struct tier_survey *); /* mem_free it when the shards have stopped */
 struct tier_totals tier_survey_get_totals(const struct tier_survey *);
+/* Bytes per second that tiered replicas have lately written to a log directory. */
+int64_t tier_survey_get_write_rate(const struct tier_survey *, int dir);
 /* `disks` says how long the disks will last. */
 void tier_survey_report(const struct tier_survey *, const char *disks, struct arena *,
 			Weir__NodeFindings *);

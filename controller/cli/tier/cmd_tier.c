@@ -126,6 +126,9 @@ static int print_store(struct cli *cli, struct bucket *b)
 
 	if (b->failure)
 		return bucket_report_failure(b);
+	if (c.n_topics == 0)
+		fprintf(stderr, "note: found no tiered topic in %s; check the prefix\n",
+			text_of_user(cli, b->store->url));
 	out_begin(&o, cli, "StoredPartitionList", columns, ARRAY_LEN(columns));
 	for (int i = 0; i < c.n_topics; i++)
 		if (cli->n_args == 0 || catalog_is_named(&c.topics[i], cli->args[0]))

@@ -132,6 +132,11 @@ static const char *find_exclusion(const struct tier_restore *r, const struct sto
 			     : "is not deleted";
 }
 
+static bool is_own_target(const struct tier_restore *r, const struct stored_topic *t)
+{
+	return is_half_restored(t) && image_topic_by_id(r->run.cluster.view.image, t->id);
+}
+
 /* name: NULL for all. */
 static int choose_topics(struct tier_restore *r, const char *name)
 {
@@ -142,7 +147,7 @@ static int choose_topics(struct tier_restore *r, const char *name)
 		const struct stored_topic *t = &r->catalog.topics[i];
 		const char *exclusion = find_exclusion(r, t);
 
-		if (name && !catalog_is_named(t, name))
+		if ((name && !catalog_is_named(t, name)) || is_own_target(r, t))
 			continue;
 		if (exclusion)
 			fprintf(stderr, "note: skipping %s with id %s, which %s\n",

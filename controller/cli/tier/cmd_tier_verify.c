@@ -339,6 +339,8 @@ static void judge_all(struct verification *v)
 {
 	if (v->before && meta_rows_n(v->before->remote_logs) > 0 && !v->bucket.failure)
 		check_store_id(v);
+	if (v->n_problems > 0 && v->catalog.n_topics == 0)
+		return; /* in another store, every object is missing */
 	for (int i = 0; i < v->n_checks && !v->bucket.failure; i++)
 		if (v->before)
 			judge_by_metadata(v, &v->checks[i]);
