@@ -73,15 +73,17 @@ static enum kerr ask_leader(const struct query_op *op, const struct partition *p
 /* The remote cache wakes its waiters regularly, so the deadline needs no timer. */
 static void note_lookup_error(struct query_op *op, const struct partition *p, enum err e)
 {
-	int64_t timeout_ms =
-		op->timeout_ms > 0 ? op->timeout_ms : p->shard->broker->conf->tier.read_timeout_ms;
-	int64_t now_ms = env_mono_ms(p->shard->env);
+	int64_t timeout_ms = op->timeout_ms, now_ms = env_mono_ms(p->shard->env);
 
 	op->error = KERR_KAFKA_STORAGE_ERROR;
 	op->is_pending = e == ERR_PENDING;
+	if (!op->is_pending || !partition_get_remote(p))
+		return;
+	if (timeout_ms <= 0)
+		timeout_ms = p->shard->broker->conf->tier.read_timeout_ms;
 	if (!op->deadline_ms)
 		op->deadline_ms = now_ms + i64_min(timeout_ms, INT32_MAX);
-	if (op->is_pending && now_ms >= op->deadline_ms && partition_get_remote(p)) {
+	if (now_ms >= op->deadline_ms) {
 		op->error = KERR_REQUEST_TIMED_OUT;
 		op->is_pending = false;
 	}
