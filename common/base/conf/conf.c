@@ -122,12 +122,6 @@ enum err conf_set(struct conf_store *c, struct str key, struct str value, const 
 	e = conf_read(r, value, &v, &t);
 	if (e)
 		return e;
-	if (r->is_idle) {
-		text_printf(&t, "%s=%.*s: it has no effect yet", r->name, (int)value.n, value.at);
-		if (!str_same(value, str_of(r->def)))
-			log_warn("conf", "option ignored", F_Z("why", why));
-		return ERR_OK;
-	}
 	if (!str_null(scope)) {
 		store_scoped(c, r, key, scope, value);
 		return ERR_OK;

@@ -31,7 +31,6 @@ struct conf_row {
 	/* Of a CONF_STR: is it one that its user can read?  Otherwise `why` gets a sentence. */
 	enum err (*check)(struct str value, struct text *why);
 	const char *zero;        /* a number: why it may not be 0; or NULL */
-	bool is_idle;            /* without effect: in a file, any but the default is a warning */
 	bool is_capped;          /* in a file, a number above max counts as max, with a warning */
 	bool is_secret;          /* shown to nobody */
 	bool is_scoped;          /* a listener may have its own: listener.name.NAME.option */

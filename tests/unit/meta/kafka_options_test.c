@@ -98,9 +98,7 @@ TEST(the_table_has_kafkas_names_and_defaults)
 
 static bool is_applied(const struct conf_row *rows, int n, const char *name)
 {
-	const struct conf_row *row = conf_find(rows, n, str_of(name));
-
-	return row && !row->is_idle;
+	return conf_find(rows, n, str_of(name)) != NULL;
 }
 
 static void expect_listed(const struct conf_row *rows, int n)
@@ -340,9 +338,8 @@ static void try_as_dynamic(const struct definition *d, void *arg)
 	is_explained = result->message && strstr(result->message, d->name) &&
 		       !strstr(result->message, "Unknown") && !strstr(result->message, "no such") &&
 		       !strstr(result->message, "must be between");
-	/* The row of an idle config has a field, which nothing reads. */
-	if (!is_explained && (result->code || (row && row->is_idle) ||
-			      memcmp((char *)&before, (char *)&after, sizeof(before)) == 0))
+	if (!is_explained &&
+	    (result->code || memcmp((char *)&before, (char *)&after, sizeof(before)) == 0))
 		FAIL("%s %s=%s: %d %s", d->resource, d->name, value, result->code,
 		     result->message ? result->message : "changes nothing, in silence");
 	if (!result->code && is_explained && strstr(result->message, "no effect") &&
