@@ -65,7 +65,8 @@ bool cache_budget_request(struct cache_budget *b, struct cache_slot *s, bool is_
 	else if (s->state == SLOT_HELD || (s->is_ahead && !is_ahead))
 		move_slot(b, s, s->state, s->is_ahead && is_ahead);
 	s->used_us = now_us;
-	s->is_finished = false;
+	/* Or a waiting reader would fill the cache with the chunks that follow its own. */
+	s->is_finished &= is_ahead;
 	return true;
 }
 
@@ -90,10 +91,11 @@ static bool must_yield(const struct cache_slot *s, const struct cache_slot *want
 
 static struct cache_slot *find_victim(struct cache_budget *b, const struct cache_slot *wanted)
 {
+	bool needs_both_halves = wanted->bytes > b->pools[wanted->pool].bytes_max / 2;
 	struct cache_slot *unfinished = NULL;
 
 	LIST_FOR (s, &b->pools[wanted->pool].held, struct cache_slot, node) {
-		if (s->is_finished && !b->is_pinned(s))
+		if ((s->is_finished || (s->is_ahead && needs_both_halves)) && !b->is_pinned(s))
 			return s;
 		if (!unfinished && must_yield(s, wanted) && !b->is_pinned(s))
 			unfinished = s;

@@ -92,6 +92,27 @@ TEST(a_reader_that_never_finishes_yields_after_its_turn)
 	EXPECT_EQ(run_downloads(CACHE_TURN_US + 1), 1);
 }
 
+TEST(a_reader_does_not_wait_for_finished_chunks_that_follow_its_own)
+{
+	start_budget(2 * SLOT_BYTES, SLOTS);
+	request_slots(1, 3, false, 0);
+	EXPECT_EQ(run_downloads(0), 2);
+	slots[1].is_finished = slots[2].is_finished = true;
+	request_slots(0, 1, false, 0);
+	request_slots(1, 3, true, 0);
+	EXPECT_EQ(run_downloads(0), 1);
+}
+
+TEST(a_large_chunk_displaces_read_ahead)
+{
+	start_budget(2 * SLOT_BYTES, SLOTS);
+	request_slots(1, 2, true, 0);
+	EXPECT_EQ(run_downloads(0), 1);
+	slots[0].bytes = SLOT_BYTES + 1;
+	request_slots(0, 1, false, 0);
+	EXPECT_EQ(run_downloads(0), 1);
+}
+
 TEST(read_ahead_gets_half_of_the_descriptors)
 {
 	start_budget(INT64_MAX, 8);
