@@ -13,7 +13,7 @@
 #define SETTINGS_MAX 64
 #define SEEDS_MAX 100000000
 #define JOBS_MAX 64
-#define TOLD_FAULTS 60 /* of a failing schedule */
+#define TOLD_FAULTS 60     /* of a failing schedule */
 #define TIERED_RUNS_MIN 20 /* so many must have uploaded, downloaded and deleted */
 #define PATH_BYTES 512
 #define WHY_BYTES 256

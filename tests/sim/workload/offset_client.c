@@ -22,7 +22,7 @@ struct asker {
 	bool is_asking;
 	int topic, partition, broker;
 	int64_t timestamp;
-	int64_t local_start; /* when the request was sent */
+	int64_t local_start;   /* when the request was sent */
 	int32_t epoch, newest; /* asked for, and the leader's */
 };
 
