@@ -197,6 +197,8 @@ void cluster_free(struct cluster *c)
 	for (int i = 0; i < c->n_brokers; i++)
 		if (c->backup[i])
 			disk_free(c->backup[i]);
+	if (c->world->bucket)
+		bucket_free(c->world->bucket);
 	world_free(c->world);
 	mem_free(c->decrees);
 	for (int i = 0; i < c->n_controllers; i++)

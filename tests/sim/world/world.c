@@ -1,7 +1,6 @@
 /* world.c - the queue of events, and the machines. */
 #include "tests/sim/world/world.h"
 
-#include "tests/sim/world/bucket.h"
 #include "tests/sim/world/disk.h"
 
 #define START_US 1000000
@@ -55,8 +54,6 @@ void world_free(struct world *w)
 	}
 	heap_fini(&w->queue);
 	net_free(w);
-	if (w->bucket)
-		bucket_free(w->bucket);
 	for (int i = 0; i < w->n_machines; i++)
 		mem_free(w->machine[i]);
 	mem_free(w);
