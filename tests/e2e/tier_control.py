@@ -133,6 +133,7 @@ def a_gap_between_the_tiers_is_critical_until_it_is_trimmed():
         c.weir("local", "up", check=False)
         c.refresh()
         wait_finding(c, f"critical .*t-0 lacks offsets 10 to {int(last) - 1} between the tiers")
+        wait_finding(c, "cannot serve offsets", "remote reads")
         done = c.weir("tier", "verify", check=False)
         expect(done.returncode == 1 and "between the tiers" in done.stdout, f"verify overlooks the gap: {done}")
         c.weir("topics", "trim", "t-0", "--before", str(int(last)), "--yes")

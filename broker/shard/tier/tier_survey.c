@@ -232,6 +232,10 @@ void tier_survey_report(const struct tier_survey *s, const char *disks, struct a
 	if (env_mono_ms(s->env) - s->finished_ms > STALE_MS)
 		findings_add(mem, all, CHECK_TIER, GRADE_UNKNOWN,
 			     "broker %d has not checked its tiered partitions for a minute", self);
+	if (s->last.suspects[GAP].n_surveys > 0)
+		findings_add(mem, all, CHECK_REMOTE_READS, GRADE_WARNING,
+			     "broker %d cannot serve offsets that are missing between the tiers",
+			     self);
 	for (enum trouble trouble = 0; trouble < TROUBLES; trouble++) {
 		const struct image *im = s->broker->shards[0]->image;
 		const struct suspect *p = &s->last.suspects[trouble];
