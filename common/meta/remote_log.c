@@ -137,11 +137,54 @@ uint64_t remote_logs_get_store_id(const struct image *im)
 	return 0;
 }
 
+bool remote_txns_are_valid(const Weir__RemoteTxns *t)
+{
+	size_t n = t ? t->n_producer_ids : 0;
+
+	if (t && (n > REMOTE_TXNS_MAX || t->n_epochs != n || t->n_commits != n))
+		return false;
+	for (size_t i = 0; i < n; i++)
+		if (t->producer_ids[i] < 0 || t->epochs[i] < INT16_MIN || t->epochs[i] > INT16_MAX)
+			return false;
+	return true;
+}
+
+Weir__RemoteTxns *remote_txns_new(size_t capacity, struct arena *a)
+{
+	size_t bytes = sizeof(Weir__RemoteTxns) +
+		       capacity * (sizeof(int64_t) + sizeof(int32_t) + sizeof(protobuf_c_boolean));
+	Weir__RemoteTxns *t = a ? arena_must(a, bytes) : mem_alloc(bytes);
+
+	weir__remote_txns__init(t);
+	t->producer_ids = (void *)(t + 1);
+	t->epochs = (void *)(t->producer_ids + capacity);
+	t->commits = (void *)(t->epochs + capacity);
+	return t;
+}
+
+void remote_txns_add(Weir__RemoteTxns *t, int64_t producer_id, int32_t epoch, bool is_commit)
+{
+	t->producer_ids[t->n_producer_ids++] = producer_id;
+	t->epochs[t->n_epochs++] = epoch;
+	t->commits[t->n_commits++] = is_commit;
+}
+
+Weir__RemoteTxns *remote_txns_copy(const Weir__RemoteTxns *from, struct arena *a)
+{
+	size_t n = from ? from->n_producer_ids : 0;
+	Weir__RemoteTxns *t = n > 0 ? remote_txns_new(n, a) : NULL;
+
+	for (size_t i = 0; i < n; i++)
+		remote_txns_add(t, from->producer_ids[i], from->epochs[i], from->commits[i]);
+	return t;
+}
+
 static void clear_row(struct meta_row *row)
 {
 	struct remote_log *r = (struct remote_log *)row;
 
 	text_free(r->deleted_name);
+	mem_free(r->open_txns);
 	meta_rows_put(r->segments.pages);
 	meta_rows_put(r->garbage.pages);
 }
@@ -183,7 +226,7 @@ static bool is_well_formed(const Weir__RemoteLogRecord *m)
 	       m->n_segment_lengths == n && m->n_segment_timestamps == n &&
 	       m->n_segment_bytes == n && m->n_segment_epochs == n &&
 	       m->n_garbage_due_ms == m->n_garbage_ids &&
-	       m->n_garbage_abandoned == m->n_garbage_ids;
+	       m->n_garbage_abandoned == m->n_garbage_ids && remote_txns_are_valid(m->open_txns);
 }
 
 /* False: they do not continue the log. */
@@ -329,6 +372,7 @@ enum err remote_logs_apply(struct meta_rows **all, const Weir__RemoteLogRecord *
 	const struct remote_log *old;
 	struct remote_log *r;
 	struct uuid topic_id;
+	bool keeps_txns;
 	int32_t at;
 
 	if (!uuid_of(&m->topic_id, &topic_id) || !is_well_formed(m))
@@ -345,6 +389,8 @@ enum err remote_logs_apply(struct meta_rows **all, const Weir__RemoteLogRecord *
 	COPY_FIELDS(r, m);
 	if (m->deleted_name)
 		r->deleted_name = text_dup(str_of(m->deleted_name));
+	keeps_txns = !m->open_txns && old && old->end == r->end && r->is_open;
+	r->open_txns = remote_txns_copy(keeps_txns ? old->open_txns : m->open_txns, NULL);
 	if (!fill_lists(r, old, m)) {
 		clear_row(&r->row);
 		mem_free(r);
@@ -413,9 +459,11 @@ void remote_logs_dump(const struct meta_rows *all, bool with_segments,
 
 		record.body_case = WEIR__METADATA_RECORD__BODY_REMOTE_LOG;
 		record.remote_log = &m;
+		m.open_txns = with_segments ? r->open_txns : NULL;
 		for (int32_t from = 0; with_segments && from < n; from += DUMP_ITEMS) {
 			fill_columns(&m, &columns, r, from);
 			each(arg, &record);
+			m.open_txns = NULL;
 		}
 		if (with_segments && n > 0)
 			continue;

@@ -8,15 +8,17 @@
  * records at or above its end.  No election shortens it.  The row outlives a deleted topic until
  * its objects are gone. */
 #pragma once
+#include "common/base/arena.h"
 #include "common/meta/image.h"
 
 #define REMOTE_SEGMENTS_MAX 4000000 /* of a cluster: about 100 MB in a snapshot */
-#define REMOTE_FORGET_WINDOW 8192 /* only garbage in so many first places can be forgotten */
+#define REMOTE_FORGET_WINDOW 8192   /* only garbage in so many first places can be forgotten */
+#define REMOTE_TXNS_MAX 1024        /* in open_txns */
 
 struct remote_segment {
-	uint64_t id;       /* the version that began its upload, above 32 random bits */
-	int64_t base, end; /* the object may have more records, which do not count */
-	int64_t max_timestamp_ms; /* the time of the upload if no record has a timestamp */
+	uint64_t id;               /* the version that began its upload, above 32 random bits */
+	int64_t base, end;         /* the object may have more records, which do not count */
+	int64_t max_timestamp_ms;  /* the time of the upload if no record has a timestamp */
 	int32_t bytes, last_epoch; /* the leader epoch at end - 1; -1: unknown */
 };
 
@@ -49,6 +51,7 @@ struct remote_log { /* a row of image.remote_logs, which is sorted by topic id a
 	int64_t deleted_ms;     /* when its topic was deleted; 0: it exists */
 	int64_t trash_ms;       /* of a deleted topic: its time in the trash; -1: the broker's */
 	struct str deleted_name;
+	Weir__RemoteTxns *open_txns; /* for a leader that has lost their markers; NULL: none */
 	struct remote_pages segments, garbage; /* use the functions below */
 };
 
@@ -88,6 +91,12 @@ static inline bool remote_log_is_summary(const struct remote_log *r)
 {
 	return r->segments.n != r->n_segments || r->garbage.n != r->n_garbage;
 }
+
+bool remote_txns_are_valid(const Weir__RemoteTxns *); /* NULL is */
+/* Each returns one allocation, from the heap if the arena is NULL. */
+Weir__RemoteTxns *remote_txns_new(size_t capacity, struct arena *);
+Weir__RemoteTxns *remote_txns_copy(const Weir__RemoteTxns *, struct arena *); /* NULL if empty */
+void remote_txns_add(Weir__RemoteTxns *, int64_t producer_id, int32_t epoch, bool is_commit);
 
 /* A record that changes nothing.  It borrows from the row. */
 Weir__RemoteLogRecord remote_log_make_record(const struct remote_log *);

@@ -159,6 +159,8 @@ static struct kerr_why append_segment(struct change *c, const Weir__AlterTier *m
 
 	if (m->bytes < 0 || m->offset <= to->end || m->last_epoch < -1 || to->deleted_ms)
 		return INVALID("the segment does not continue the remote log of an existing topic");
+	if (!remote_txns_are_valid(m->open_txns))
+		return INVALID("the list of open transactions is malformed or too long");
 	if (c->r->cmd->tier.n_segments >= REMOTE_SEGMENTS_MAX)
 		return because(c->r, KERR_POLICY_VIOLATION,
 			       "the cluster has its maximum of %d remote segments: shorten the "
@@ -178,6 +180,7 @@ static struct kerr_why append_segment(struct change *c, const Weir__AlterTier *m
 	to->n_segment_ids = to->n_segment_lengths = to->n_segment_timestamps = 1;
 	to->n_segment_bytes = to->n_segment_epochs = 1;
 	to->end = m->offset;
+	to->open_txns = remote_txns_copy(m->open_txns, c->r->arena);
 	to->uploaded_ms = get_time_after(c, 0);
 	return fine;
 }

@@ -3,6 +3,7 @@
 import os
 import shutil
 import tempfile
+from pathlib import Path
 
 from lib.clients import producer, send_ok
 from lib.cluster import expect, expect_eq, main, test, wait_for
@@ -157,6 +158,64 @@ def the_only_replica_moves_and_is_lost():
         elect_uncleanly(c, "t", 1)
         write_records(c, "t", [200])
         expect_records(c, "t", range(201))
+
+
+@test
+def lost_markers_of_uploaded_transactions_are_written_again():
+    """The log is lost, ends at the remote log's end, or ends between that and the markers."""
+    topics = ("lost", "level", "beyond")
+
+    def begin(p, number, to=topics):
+        p.begin_transaction()
+        for topic in to:
+            p.produce(topic, make_value(number))
+        expect_eq(p.flush(60), 0, "records not acknowledged")
+
+    def find_end(topic):
+        segment = max(Path(c.log_dir(1, topic)).glob("*.log"))
+        return segment, segment.stat().st_size
+
+    with Tiered(1) as c:
+        c.create("other", rf=1)
+        for topic in topics:
+            c.create_tiered(topic, local_retention_bytes=None, flush_messages=1)
+        a, b, blocker = (producer(c, transactional_id=name) for name in ("a", "b", "blocker"))
+        for p in (a, b, blocker):
+            p.init_transactions(30)
+        begin(a, 0)
+        begin(b, -1)
+        for topic in topics:
+            write_records(c, topic, range(1, 20))  # the last object has no record of a or b
+        ends = [find_end("level")]
+        begin(blocker, -2)  # uploads stop here
+        ends.append(find_end("beyond"))
+        a.commit_transaction(30)
+        b.abort_transaction(30)
+        for end in (a.abort_transaction, a.commit_transaction):  # the coordinator forgets the first outcome
+            begin(a, 0, ["other"])
+            end(30)
+        for topic in topics:
+            c.wait_uploaded(topic, 21)
+        c.kill(1)
+        shutil.rmtree(c.log_dir(1, "lost"))
+        for segment, size in ends:
+            os.truncate(segment, size)
+        c.restart(1)
+        for topic in topics:
+            elect_uncleanly(c, topic, 1)
+        blocker.abort_transaction(30)
+        begin(a, -3)
+        a.abort_transaction(30)
+        begin(b, 20)
+        b.commit_transaction(30)
+        got = {}
+        for topic in topics:
+            wait_for(lambda: read_records(c, topic)[-1][1] == make_value(20), 30, "the last marker")
+            c.wait_uploaded(topic, get_offset(c, topic, LATEST))
+            c.weir("tier", "restore", topic, "--as", f"{topic}-copy")
+            for name in (topic, f"{topic}-copy"):
+                got[name] = [int(value.split()[0]) for _, value in read_records(c, name)]
+        expect_eq({name: v for name, v in got.items() if v != list(range(21))}, {}, "topics with wrong records")
 
 
 main()

@@ -18,6 +18,7 @@
 
 #include <stdlib.h>
 
+#include "broker/core/txn/lost_marker.h"
 #include "common/base/mark.h"
 #include "common/meta/restoring.h"
 
@@ -346,6 +347,8 @@ static bool is_long_ago(const struct producer_entry *e, const struct producer_ap
 /* A new epoch starts at 0; an unknown producer may start anywhere, see producers_check. */
 static bool in_sequence(const struct producer_entry *e, const struct producer_append *a)
 {
+	if (e->n == 0 && e->coordinator_epoch == LOST_MARKER_EPOCH)
+		return true;
 	if (a->epoch != e->epoch || e->n == 0)
 		return a->first_seq == 0;
 	return a->first_seq == producer_next_seq(&e->batches[e->n - 1]);

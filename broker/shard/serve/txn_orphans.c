@@ -1,10 +1,12 @@
 /* txn_orphans.c - see txn_orphans.h. */
 #include "broker/shard/serve/txn_orphans.h"
 
+#include "broker/core/txn/lost_marker.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/partition/remote_range.h"
 #include "broker/shard/serve/internal_append.h"
 #include "broker/shard/serve/txn_verify.h"
 #include "common/base/log.h"
@@ -15,7 +17,7 @@ static struct txn_orphans *get_orphans(const struct partition *p)
 	return p->shard->txn_verifier ? p->shard->txn_verifier->orphans : NULL;
 }
 
-static void add_orphan(struct partition *p, const struct producer_entry *e)
+static struct txn_orphan *add_orphan(struct partition *p, const struct producer_entry *e)
 {
 	struct txn_orphans *orphans = get_orphans(p);
 	struct txn_orphan *o = mem_alloc(sizeof(*o));
@@ -32,6 +34,30 @@ static void add_orphan(struct partition *p, const struct producer_entry *e)
 	};
 	list_push_back(&orphans->all, &o->node);
 	timer_after_ms(p->shard->env, &orphans->due, 0);
+	return o;
+}
+
+/* A log that restarted at the remote log's end knows none of these producers until it has their
+ * markers, so the next leader completes the work.  An expired producer gets a second marker, which
+ * ends nothing; only a sealed log must not grow by it. */
+static void add_remote_orphans(struct partition *p, const struct remote_log *remote, bool had_loss)
+{
+	const Weir__RemoteTxns *txns = remote->open_txns;
+
+	for (size_t i = 0; i < txns->n_producer_ids; i++) {
+		struct producer_entry unknown = { .id = txns->producer_ids[i],
+						  .txn_first_offset = -1 };
+		const struct producer_entry *e = producers_find(&p->producers, unknown.id);
+		bool is_open = e && e->txn_first_offset >= 0 && e->txn_first_offset < remote->end;
+
+		/* An epoch from a mirror's source could fence our producer with the same id. */
+		if (remote->end > p->mirroring.copied_end)
+			unknown.epoch = (int16_t)txns->epochs[i];
+		if (is_open || plog_end(p->log) == remote->end ||
+		    (!e && had_loss && !p->is_read_only))
+			add_orphan(p, e ? e : &unknown)->outcome =
+				txns->commits[i] ? TXN_OUTCOME_COMMITTED : TXN_OUTCOME_NO_COMMIT;
+	}
 }
 
 /* Markers of transactions that began before this leader epoch may be missing.  A restore shows as a
@@ -46,23 +72,29 @@ void txn_orphans_find(struct partition *p)
 {
 	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
 	int32_t intact_epoch = t ? find_intact_epoch(image_partition(t, p->number)) : 0;
+	const struct remote_log *remote = partition_get_remote(p);
+	bool has_remote_txns = t && remote && remote->open_txns;
 
 	txn_orphans_forget(p, KERR_NONE);
 	/* A mirror and the restore of a backup bring their own markers. */
-	if (intact_epoch == 0 || !get_orphans(p) || (p->is_read_only && !copy_state_is_sealed(p)) ||
+	if ((intact_epoch == 0 && !has_remote_txns) || !get_orphans(p) ||
+	    (p->is_read_only && !copy_state_is_sealed(p)) ||
 	    restore_is_running(image_topic_config(t, STR(RESTORE_CONFIG))))
 		return;
 	if (partition_know_producers(p)) {
 		add_orphan(p, &(struct producer_entry){ .id = -1, .txn_first_offset = -1 });
 		return;
 	}
-	if (producers_first_open(&p->producers) < 0)
+	if (has_remote_txns)
+		add_remote_orphans(p, remote, intact_epoch > 0);
+	if (intact_epoch == 0 || producers_first_open(&p->producers) < 0)
 		return;
 	MAP_FOR (slot, &p->producers.by_id) {
 		const struct producer_entry *e = slot->value;
 
 		if (e->txn_first_offset >= 0 &&
-		    epoch_cache_at(&p->epochs, e->txn_first_offset) < intact_epoch)
+		    epoch_cache_at(&p->epochs, e->txn_first_offset) < intact_epoch &&
+		    !txn_orphans_block(p, e->id))
 			add_orphan(p, e);
 	}
 }
@@ -96,11 +128,12 @@ bool txn_orphans_block(const struct partition *p, int64_t producer_id)
 /* The marker repeats the epochs that the partition knows, so it fences nothing. */
 static bool write_marker(const struct txn_orphan *o, const struct producer_entry *e)
 {
-	struct marker marker = { o->outcome == TXN_OUTCOME_COMMITTED, e->coordinator_epoch };
+	struct marker marker = { o->outcome == TXN_OUTCOME_COMMITTED,
+				 e ? e->coordinator_epoch : LOST_MARKER_EPOCH };
 	struct partition *p = o->p;
 
 	if ((p->coord && !p->shard->coord_hooks->admits(p)) ||
-	    partition_append_marker(p, &marker, e->id, e->epoch))
+	    partition_append_marker(p, &marker, o->at.producer_id, e ? e->epoch : o->at.epoch))
 		return false;
 	if (marker.is_commit)
 		log_info("txn", "wrote the missing marker of a committed transaction",
@@ -130,7 +163,7 @@ static bool settle_orphan(const struct txn_orphan *o)
 		return true;
 	}
 	e = producers_find(&p->producers, o->at.producer_id);
-	if (!e || e->txn_first_offset != o->at.offset || o->outcome == TXN_OUTCOME_OPEN)
+	if ((e ? e->txn_first_offset : -1) != o->at.offset || o->outcome == TXN_OUTCOME_OPEN)
 		return true;
 	return o->outcome != TXN_OUTCOME_PENDING && write_marker(o, e);
 }

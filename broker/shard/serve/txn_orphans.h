@@ -3,7 +3,8 @@
  * another transaction.
  *
  * Each new leader finds them in its log, and refuses their producers' batches and markers with a
- * retriable error until it knows the outcome (broker/coord/txn/orphan_resolver.h). */
+ * retriable error until it knows the outcome (broker/coord/txn/orphan_resolver.h).  The remote
+ * log's metadata adds those that span its end, with their outcomes. */
 #pragma once
 #include "broker/core/txn/txn_history.h"
 #include "common/base/list.h"

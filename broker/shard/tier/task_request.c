@@ -26,8 +26,10 @@ struct task_request {
 
 void task_free_request(struct tier_task *t)
 {
-	if (t->request)
+	if (t->request) {
 		arena_fini(&t->request->arena);
+		mem_free(t->request->body.open_txns);
+	}
 	mem_free(t->request);
 	t->request = NULL;
 	task_release_slot(t, WORK_REQUEST);
@@ -87,6 +89,7 @@ static void describe_upload(Weir__AlterTier *m, const struct upload *u)
 	m->bytes = (int32_t)u->span.n;
 	m->max_timestamp_ms = u->max_timestamp_ms;
 	m->last_epoch = u->last_epoch;
+	m->open_txns = remote_txns_copy(u->open_txns, NULL); /* the upload may be freed first */
 }
 
 static void fill_action(struct tier_task *t, const struct tier_facts *f, enum tier_action action)

@@ -11,6 +11,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/tier/store_monitor.h"
 #include "broker/shard/tier/task_priv.h"
+#include "common/base/log.h"
 
 #define UPLOAD_TIME_MIN_MS 5000
 
@@ -64,6 +65,13 @@ static void note_upload_result(struct tier_task *t, const struct upload *u)
 	if (u->error) {
 		tier_note_failure(&t->state.uploads, env_mono_ms(t->shard->env));
 		t->shard->tier_tasks->is_store_failing = true;
+	} else if (u->n_omitted_txns > 0) {
+		log_warn("tier",
+			 "too many transactions span the remote log's end: if the local log is "
+			 "lost, "
+			 "some of their markers cannot be written again",
+			 F_Z("topic", u->index.topic), F_I64("partition", t->partition),
+			 F_I64("omitted", (int64_t)u->n_omitted_txns));
 	}
 }
 

@@ -139,6 +139,7 @@ void upload_add_records(struct upload *u, const struct tier_facts *f, const stru
 	u->index.records = &u->records;
 	u->records.base_offset = f->remote->end;
 	u->records.end = u->index.log_end = span->next_offset;
+	u->open_txns = remote_txns_copy(f->remote->open_txns, &u->arena);
 	copy_aborted(u, &p->aborted);
 	copy_epochs(u, &p->epochs);
 }

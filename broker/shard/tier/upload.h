@@ -23,10 +23,12 @@ struct upload {
 	int64_t deadline_ms;   /* monotonic: no put begins later */
 	_Atomic bool is_cancelled;
 
-	uint32_t description; /* these four are for the commit */
+	uint32_t description; /* these are for the commit */
 	int32_t last_epoch;
 	int64_t max_timestamp_ms;
 	uint64_t needed_from;
+	Weir__RemoteTxns *open_txns; /* at the span's start; after the job, at its end */
+	size_t n_omitted_txns;       /* beyond REMOTE_TXNS_MAX */
 
 	enum err error;
 	bool is_log_error;   /* the local log has failed, not the store */

@@ -4,6 +4,7 @@
 
 #include <stdatomic.h>
 
+#include "broker/shard/tier/open_txns.h"
 #include "broker/shard/tier/store_id.h"
 #include "common/base/crc32c.h"
 
@@ -15,6 +16,7 @@ struct scan {
 	int64_t at;                    /* within the span, like the next two */
 	int64_t buffer_at, buffer_end; /* the bytes in the buffer */
 	int64_t next_offset;
+	struct open_txns txns;
 	uint32_t checked_crc,
 		sent_crc; /* of the span, as it was checked and as the store reads it */
 	uint8_t buffer[];
@@ -92,6 +94,7 @@ static enum err index_batch(struct scan *s)
 	}
 	if ((e = check_crc(s, &b, &r->chunk_crcs[n - 1])))
 		return e;
+	open_txns_note(&s->txns, &b);
 	s->next_offset = batch_last_offset(&b) + 1;
 	r->chunk_ends[n - 1] = s->at < u->span.n ? s->next_offset : r->end;
 	r->chunk_bytes[n - 1] += (int32_t)b.size;
@@ -113,8 +116,10 @@ static enum err index_records(struct scan *s)
 	r->chunk_max_timestamps = arena_must(&u->arena, n_max * sizeof(int64_t));
 	r->chunk_crcs = arena_must(&u->arena, n_max * sizeof(uint32_t));
 	u->max_timestamp_ms = -1;
+	open_txns_begin(&s->txns, u->open_txns, u->object.id);
 	while (!e && s->at < u->span.n)
 		e = index_batch(s);
+	u->open_txns = open_txns_end(&s->txns, r, &u->arena, &u->n_omitted_txns);
 	if (u->max_timestamp_ms < 0)
 		u->max_timestamp_ms = u->index.time_ms;
 	u->is_log_error = e != ERR_OK;

@@ -152,6 +152,48 @@ TEST(a_remote_log_opens_only_when_every_node_can_keep_it)
 	ctlworld_fini(&w);
 }
 
+static int32_t commit_with_txns(int64_t end, size_t n)
+{
+	Weir__AlterTier m;
+	int32_t code;
+
+	EXPECT_EQ(alter(ACTION(BEGIN), 0), 0);
+	m = make_request(ACTION(COMMIT), end, 0);
+	m.open_txns = remote_txns_new(n, NULL);
+	for (size_t i = 0; i < n; i++)
+		remote_txns_add(m.open_txns, (int64_t)i, 3, i % 2);
+	code = submit(m);
+	mem_free(m.open_txns);
+	return code;
+}
+
+static void apply_dumped(void *rows, const Weir__MetadataRecord *m)
+{
+	EXPECT_OK(remote_logs_apply(rows, m->remote_log));
+}
+
+TEST(open_transactions_stay_until_the_end_moves)
+{
+	struct meta_rows *rows = NULL;
+	const Weir__RemoteTxns *t;
+
+	start_with_segment();
+	EXPECT_EQ(commit_with_txns(20, REMOTE_TXNS_MAX + 1), KERR_INVALID_REQUEST);
+	EXPECT_EQ(commit_with_txns(20, REMOTE_TXNS_MAX), 0);
+	EXPECT(!commit_with_txns(0, 0) && !alter(ACTION(RAISE_START), 20));
+	remote_logs_dump(w.ctl.image->remote_logs, true, apply_dumped, &rows);
+	t = ((const struct remote_log *)meta_rows_at(rows, 0))->open_txns;
+	EXPECT(t && t->n_commits == REMOTE_TXNS_MAX && t->epochs[1] == 3 && t->commits[1]);
+	meta_rows_put(rows);
+	EXPECT(!commit_with_txns(30, 0) && !get_row()->open_txns);
+	EXPECT(!commit_with_txns(40, 1) && !alter(ACTION(RAISE_START), 41) &&
+	       !get_row()->open_txns);
+	EXPECT_EQ(commit_with_txns(50, 1), 0);
+	REPLAY(emit_remote_truncation(&r, kit_topic(&w, "t"), 0, 45));
+	EXPECT(!get_row()->open_txns);
+	ctlworld_fini(&w);
+}
+
 TEST(stale_and_wrong_requests_change_nothing)
 {
 	Weir__AlterTier good, bad[8];
