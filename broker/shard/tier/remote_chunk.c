@@ -7,6 +7,14 @@
 #include "common/tier/download.h"
 
 #define MARK_BYTES (32 << 10)
+/* A store delivers small pieces.  Large aligned writes cost the page cache much less. */
+#define WRITE_BYTES (256 << 10)
+
+struct chunk_writer {
+	struct remote_chunk *chunk;
+	uint8_t *buffer;
+	size_t n;
+};
 
 struct chunk_mark {
 	int64_t at;                            /* a batch begins here */
@@ -27,14 +35,30 @@ static enum err get_walk_error(const struct log_walk *walk)
 	return walk->at < walk->end ? ERR_CORRUPT : ERR_OK;
 }
 
-static enum err append_bytes(void *chunk, struct str bytes)
+static enum err flush_buffer(struct chunk_writer *w)
 {
-	struct remote_chunk *c = chunk;
+	struct remote_chunk *c = w->chunk;
 
 	c->file_error =
-		c->file->ops->writev(c->file, &(struct file_iov){ bytes.at, bytes.n }, 1, c->bytes);
-	c->bytes += (int64_t)bytes.n;
+		c->file->ops->writev(c->file, &(struct file_iov){ w->buffer, w->n }, 1, c->bytes);
+	c->bytes += (int64_t)w->n;
+	w->n = 0;
 	return c->file_error;
+}
+
+static enum err append_bytes(void *writer, struct str bytes)
+{
+	struct chunk_writer *w = writer;
+	enum err e = ERR_OK;
+
+	for (size_t at = 0, n; !e && at < bytes.n; at += n) {
+		n = size_min(bytes.n - at, WRITE_BYTES - w->n);
+		memcpy(w->buffer + w->n, bytes.at + at, n);
+		w->n += n;
+		if (w->n == WRITE_BYTES)
+			e = flush_buffer(w);
+	}
+	return e;
 }
 
 static enum err build_marks(struct remote_chunk *c)
@@ -60,9 +84,13 @@ enum err remote_chunk_download(struct remote_chunk *c, struct store *store,
 			       struct text *why)
 {
 	char key[STORE_KEY_BYTES];
+	struct chunk_writer writer = { c, mem_grow(NULL, WRITE_BYTES), 0 };
 	enum err e = tier_download_chunk(store, object, part,
-					 (struct store_sink){ append_bytes, c }, why);
+					 (struct store_sink){ append_bytes, &writer }, why);
 
+	if (!e && writer.n > 0)
+		e = flush_buffer(&writer);
+	mem_free(writer.buffer);
 	if (e)
 		return e;
 	e = build_marks(c);
