@@ -2,4 +2,4 @@
  * log no longer knows.  It fences no coordinator, and the producer may go on with any sequence. */
 #pragma once
 
-#define LOST_MARKER_EPOCH (-2)
+enum { LOST_MARKER_EPOCH = -2 };

@@ -68,8 +68,7 @@ static void note_upload_result(struct tier_task *t, const struct upload *u)
 	} else if (u->n_omitted_txns > 0) {
 		log_warn("tier",
 			 "too many transactions span the remote log's end: if the local log is "
-			 "lost, "
-			 "some of their markers cannot be written again",
+			 "lost, some of their markers cannot be written again",
 			 F_Z("topic", u->index.topic), F_I64("partition", t->partition),
 			 F_I64("omitted", (int64_t)u->n_omitted_txns));
 	}
