@@ -103,19 +103,37 @@ static struct cache_slot *find_victim(struct cache_budget *b, const struct cache
 	return unfinished;
 }
 
+static struct cache_slot *find_surplus(struct cache_budget *b, struct cache_pool *pool)
+{
+	struct cache_slot *oldest = NULL;
+	int64_t bytes = 0;
+
+	if (!pool->finished_bytes_max)
+		return NULL;
+	LIST_FOR (s, &pool->held, struct cache_slot, node) {
+		if (!s->is_finished || b->is_pinned(s))
+			continue;
+		oldest = oldest ? oldest : s;
+		bytes += s->bytes;
+	}
+	return bytes > pool->finished_bytes_max ? oldest : NULL;
+}
+
 static struct cache_slot *admit_first(struct cache_budget *b, struct list *queue)
 {
 	struct cache_slot *s = CONTAINER_OF(queue->next, struct cache_slot, node);
-	const struct cache_pool *pool = &b->pools[s->pool];
+	struct cache_pool *pool = &b->pools[s->pool];
 	struct cache_slot *victim;
 
 	if (s->is_ahead && get_cost(pool, s) > pool->bytes_max / 2 - pool->ahead_bytes)
 		return NULL;
-	if (pool->bytes == 0 || get_cost(pool, s) <= pool->bytes_max - pool->bytes) {
+	victim = find_surplus(b, pool);
+	if (!victim && (pool->bytes == 0 || get_cost(pool, s) <= pool->bytes_max - pool->bytes)) {
 		move_slot(b, s, SLOT_LOADING, s->is_ahead);
 		return s;
 	}
-	victim = find_victim(b, s);
+	if (!victim)
+		victim = find_victim(b, s);
 	if (victim)
 		cache_budget_release(b, victim);
 	return victim;

@@ -25,6 +25,7 @@ struct cache_slot { /* zeroed at first; the caller sets `pool` and `bytes` while
 struct cache_pool {
 	int64_t bytes_max; /* an empty pool takes one slot of any size */
 	int32_t slots_max;
+	int64_t finished_bytes_max; /* kept for other readers; 0: the whole pool */
 	int64_t bytes, ahead_bytes;
 	struct list demanded, ahead; /* queued, oldest first */
 	struct list held;            /* least recently used first */

@@ -22,6 +22,7 @@
 
 #define INDEX_POOL_BYTES (8 << 20)
 #define MEMORY_POOL_BYTES (16 << 20)
+#define FINISHED_BYTES (128 << 20) /* or a replay displaces the logs from the page cache */
 #define INDEXES_MAX 2048
 #define CHUNKS_MAX 1024
 #define LOG_FILES_PER_CHUNK 4 /* the cache's descriptors, relative to those of the logs */
@@ -570,7 +571,8 @@ static struct remote_cache *create_cache(const struct shard *s)
 	cache->budget = (struct cache_budget){
 		.pools[POOL_INDEXES] = { .bytes_max = INDEX_POOL_BYTES, .slots_max = INDEXES_MAX },
 		.pools[POOL_DISK] = { .bytes_max = b->conf->tier.cache_bytes,
-				      .slots_max = n_files },
+				      .slots_max = n_files,
+				      .finished_bytes_max = FINISHED_BYTES },
 		.pools[POOL_MEMORY] = { .bytes_max = MEMORY_POOL_BYTES, .slots_max = CHUNKS_MAX },
 		.loads_max = b->conf->tier.n_downloads,
 		.is_pinned = is_being_sent,

@@ -70,6 +70,20 @@ TEST(many_readers_of_a_small_cache_download_each_chunk_once)
 	EXPECT_EQ(n_downloads, SLOTS);
 }
 
+TEST(a_replay_keeps_only_its_newest_finished_chunks)
+{
+	start_budget(SLOTS * SLOT_BYTES, SLOTS);
+	budget.pools[POOL_DISK].finished_bytes_max = 2 * SLOT_BYTES;
+	pinned = &slots[1];
+	for (int i = 0; i < 10; i++) {
+		request_slots(i, i + 1, false, 0);
+		EXPECT_EQ(run_downloads(0), 1);
+		slots[i].is_finished = i > 0;
+	}
+	for (int i = 0; i < 10; i++)
+		EXPECT_EQ(slots[i].state, i < 2 || i >= 7 ? SLOT_HELD : SLOT_IDLE);
+}
+
 TEST(an_absent_reader_yields_unless_its_chunk_is_being_sent)
 {
 	start_budget(1, SLOTS);
