@@ -73,7 +73,7 @@ int32_t remote_log_find_garbage(const struct remote_log *, uint64_t id);
 const struct remote_log *remote_log_find_next(const struct image *, struct uuid topic_id,
 					      int32_t partition);
 #define REMOTE_LOGS_FOR(r, image, topic_id)                                                        \
-	for (const struct remote_log *r = remote_log_find_next(image, topic_id, 0); (r);           \
+	for (const struct remote_log *(r) = remote_log_find_next(image, topic_id, 0); (r);         \
 	     (r) = remote_log_find_next(image, topic_id, (r)->partition + 1))
 
 /* Of an existing topic, or of a deleted one with remote logs; else null.  It ends in a NUL. */

@@ -210,7 +210,7 @@ def lost_markers_of_uploaded_transactions_are_written_again():
         b.commit_transaction(30)
         got = {}
         for topic in topics:
-            wait_for(lambda: read_records(c, topic)[-1][1] == make_value(20), 30, "the last marker")
+            wait_for(lambda topic=topic: read_records(c, topic)[-1][1] == make_value(20), 30, "the last marker")
             c.wait_uploaded(topic, get_offset(c, topic, LATEST))
             c.weir("tier", "restore", topic, "--as", f"{topic}-copy")
             for name in (topic, f"{topic}-copy"):
