@@ -28,6 +28,18 @@ def the_search_alternates_and_ends_just_below_each_limit() -> None:
 
 
 @test
+def repeated_searches_change_the_order() -> None:
+    order = []
+
+    def passes(name: str, _rate: int) -> bool:
+        order.append(name)
+        return True
+    rates = dict.fromkeys("ab", search.MAX_RATE)
+    expect_eq(search.repeat_search(rates, passes, 3), 3 * [rates], "results")
+    expect_eq("".join(order), "abbaab", "order")
+
+
+@test
 def a_verdict_needs_every_round_of_both_systems() -> None:
     rounds = {WEIR: [{"x": 4}], RELEASED: [{"x": 10}], FLOOR: [{"x": 1}]}
     expect_eq(find_verdict(rounds, Target(0.5, RELEASED)), "0.40, met (the floor: 0.10)", "a ratio")

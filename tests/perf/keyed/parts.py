@@ -5,7 +5,7 @@ import os
 import shutil
 import statistics
 from collections.abc import Callable, Collection, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from keyed import chart, distance, search
@@ -31,7 +31,6 @@ class Run:
     seconds: float
     bulk_mb_s: float
     chart_file: Path
-    steps: dict[tuple[str, Keyed], Figures] = field(default_factory=dict)
 
     def measure_round(self, peer: Peer, load: Keyed | Bulk, config: Settings | None = None) -> Figures:
         """A round that overloads its system has no figures."""
@@ -51,15 +50,13 @@ class Run:
         return self.take_turns(lambda peer: self.measure_round(peer, load), names, rounds)
 
     def measure_step(self, name: str, load: Keyed) -> Figures:
-        """One rate, shared by the search and the chart. If only p99 is over the limit, the better of two rounds
+        """One rate of a search or of the chart. If only p99 is over the limit, the better of two rounds
         counts, so that one pause of the machine does not halve a result."""
-        if (name, load) not in self.steps:
-            got = self.measure_round(self.peers[name], load)
-            if got and got["p50_ms"] < P99_LIMIT_MS <= got["p99_ms"] and self.rounds > 1:
-                got = min(got, self.measure_round(self.peers[name], load), key=get_p99)
-            log_progress(f"{name}, {load}: p99_ms={get_p99(got):g}")
-            self.steps[name, load] = got
-        return self.steps[name, load]
+        got = self.measure_round(self.peers[name], load)
+        if got and got["p50_ms"] < P99_LIMIT_MS <= got["p99_ms"] and self.rounds > 1:
+            got = min(got, self.measure_round(self.peers[name], load), key=get_p99)
+        log_progress(f"{name}, {load}: p99_ms={get_p99(got):g}")
+        return got
 
 
 def get_p99(figures: Figures) -> float:
@@ -123,9 +120,9 @@ def compare_rate(run: Run) -> None:
         return get_p99(run.measure_step(name, Keyed(producers, rate))) < P99_LIMIT_MS
     first_rates = {name: {KAFKA: 4000, FLOOR: 64000}.get(name, 32000) for name in run.peers}
     for producers in (4, 100):
-        rates = search.find_highest_rates(first_rates, functools.partial(passes, producers))
+        searches = search.repeat_search(first_rates, functools.partial(passes, producers), run.rounds)
         print_row(f"**{producers} producers**: highest rate with p99 under {P99_LIMIT_MS} ms, records/s",
-                  {name: [{"rate": rate}] for name, rate in rates.items()}, "rate",
+                  {name: [{"rate": rates[name]} for rates in searches] for name in run.peers}, "rate",
                   Target(2, RELEASED, is_minimum=True), Target(5, KAFKA, is_minimum=True))
 
 

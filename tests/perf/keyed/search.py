@@ -17,3 +17,9 @@ def find_highest_rates(first_rates: Mapping[str, int], passes: Callable[[str, in
             if 0 < high <= low * PRECISION or not MIN_RATE <= rates[name] <= MAX_RATE:
                 del rates[name]
     return passed
+
+
+def repeat_search(first_rates: Mapping[str, int], passes: Callable[[str, int], bool], times: int) -> list[dict[str, int]]:
+    """One stall can halve the result of a search. Every other search reverses the order of the systems."""
+    orders = first_rates, dict(reversed(list(first_rates.items())))
+    return [find_highest_rates(orders[i % 2], passes) for i in range(times)]
