@@ -43,7 +43,7 @@ static const struct conf_row rows[] = {
 	  .doc = "the SERVICE in the other brokers' principals, SERVICE/HOST@REALM; empty takes "
 		 "this broker's" },
 	{ .name = "sasl.kerberos.principal.to.local.rules", .type = CONF_LIST,
-	  .at = AT(kerberos_rules), .def = "DEFAULT", .is_scoped = true,
+	  .at = AT(kerberos_rules), .def = "DEFAULT", .is_scoped = true, .was_ignored = true,
 	  .doc = "how a Kerberos principal becomes a user; the first rule that applies decides" },
 	{ .name = "sasl.oauthbearer.jwks.endpoint.url", .type = CONF_STR, .at = AT(bearer.keys),
 	  .def = "", .is_scoped = true,

@@ -120,6 +120,10 @@ enum err conf_set(struct conf_store *c, struct str key, struct str value, const 
 	text_printf(&t, "%s: ", where);
 	value = conf_adjust_value(r, value, where, digits);
 	e = conf_read(r, value, &v, &t);
+	if (e && r->was_ignored) {
+		log_warn("conf", "invalid value is ignored", F_Z("why", why));
+		return ERR_OK;
+	}
 	if (e)
 		return e;
 	if (!str_null(scope)) {

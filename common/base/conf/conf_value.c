@@ -194,6 +194,8 @@ static enum err check_list(const struct conf_row *r, struct str value, struct te
 {
 	struct str rest = value, one;
 
+	if (r->was_ignored) /* its user judges it, because the default may permit more */
+		return ERR_OK;
 	while (str_cut(&rest, ',', &one)) {
 		const char *wrong = conf_slip(str_trim(one));
 
