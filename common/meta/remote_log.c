@@ -117,6 +117,14 @@ struct str remote_logs_get_topic_name(const struct image *im, struct uuid topic_
 	return t ? t->name : r ? r->deleted_name : (struct str){ 0 };
 }
 
+bool remote_logs_have_summary(const struct image *im)
+{
+	for (int32_t i = 0; i < meta_rows_n(im->remote_logs); i++)
+		if (remote_log_is_summary(meta_rows_at(im->remote_logs, i)))
+			return true;
+	return false;
+}
+
 int64_t remote_logs_count_segments(const struct image *im)
 {
 	int64_t n = 0;

@@ -92,6 +92,8 @@ static inline bool remote_log_is_summary(const struct remote_log *r)
 	return r->segments.n != r->n_segments || r->garbage.n != r->n_garbage;
 }
 
+bool remote_logs_have_summary(const struct image *);
+
 bool remote_txns_are_valid(const Weir__RemoteTxns *); /* NULL is */
 /* Each returns one allocation, from the heap if the arena is NULL. */
 Weir__RemoteTxns *remote_txns_new(size_t capacity, struct arena *);

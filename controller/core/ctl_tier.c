@@ -113,6 +113,10 @@ static struct kerr_why open_log(struct change *c, const struct image_topic *t,
 		return INVALID("broker %d has another object store than the cluster: check its "
 			       "remote.storage.url",
 			       m->broker);
+	/* A recovery may have lost an earlier row.  Readers of the store trust the highest id, and
+	 * each of that row's versions took an offset. */
+	if (c->was->version == 0)
+		c->to.version += i64_min(c->r->ctl->image->history.recovered.offset, INT32_MAX);
 	c->to.is_open = true;
 	c->to.store_id = m->store_id;
 	c->to.start = c->to.end = m->offset;

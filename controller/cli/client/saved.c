@@ -110,6 +110,7 @@ static int read_all(struct cli *cli, Weir__Saved *out)
 	if ((code = link_call(cli, &request, "describe the controller", &response)))
 		return code;
 	out->controller = response->controller;
+	read.has_with_remote_segments = read.with_remote_segments = true; /* for a recovery */
 	request.body_case = WEIR__REQUEST__BODY_READ_SNAPSHOT;
 	request.read_snapshot = &read;
 	if ((code = link_call(cli, &request, "read the snapshot", &response)))

@@ -146,6 +146,17 @@ static int read_broker(struct reading *r, const struct image_broker *b)
 		b->id);
 }
 
+int broker_metadata_read(struct cli *cli, const struct image_broker *b, struct broker_metadata *out)
+{
+	static const struct recover no_directory;
+	int code = read_broker(&(struct reading){ cli, &no_directory, out, false }, b);
+
+	if (code || out->image)
+		return code;
+	return cli_fail(cli, CLI_UNREACHABLE, "broker %d stopped responding: run the command again",
+			b->id);
+}
+
 static int read_brokers(struct reading *r, struct image *list)
 {
 	int code = CLI_OK;

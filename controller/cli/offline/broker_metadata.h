@@ -12,6 +12,9 @@ struct broker_metadata {
  * know no more than that do not count.  An exit code. */
 must_check int broker_metadata_load(struct cli *, const struct recover *dir,
 				    struct broker_metadata *);
+/* The same for one broker that has an image. */
+must_check int broker_metadata_read(struct cli *, const struct image_broker *,
+				    struct broker_metadata *);
 
 enum broker_memory {
 	BROKER_SILENT,    /* or of an older version, or of another cluster */

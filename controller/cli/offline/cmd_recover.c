@@ -7,6 +7,7 @@
 #include "broker/log/format/checkpoint.h"
 #include "broker/log/format/position_file.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/remote_log.h"
 #include "common/env/files_posix.h"
 #include "controller/cli/offline/ahead.h"
 #include "controller/cli/offline/broker_metadata.h"
@@ -31,6 +32,9 @@
 #define ANSWER_MS 2000
 #define PROBE_MS 5000
 #define NAMED_MAX 5
+#define EFFECT_OF_LOSS                                                                             \
+	"replicas that the metadata lacks are then kept as -stray, and later uploads of tiered "   \
+	"topics need weir tier restore"
 
 struct survey {
 	int32_t n_users; /* in the state's source, with or without their passwords */
@@ -113,6 +117,22 @@ static int ask_voters(struct cli *cli, const struct recover *r)
 			text_of_ids(cli, there, n), r->id, im->n_voters);
 }
 
+static const char *name_newer_topics(struct cli *cli, const struct image *known,
+				     const struct image *state)
+{
+	const char *names = "";
+
+	for (int32_t i = 0, n = 0; i < known->n_topics && n < NAMED_MAX; i++) {
+		const struct image_topic *t = image_topic_at(known, i);
+
+		if (topic_is_ahead(t, state) || remote_logs_are_ahead(known, t->id, state))
+			names = arena_printf(&cli->mem, "%s%s%s", names, n++ ? ", " : "",
+					     text_of_user_str(cli, t->name))
+					.at;
+	}
+	return names;
+}
+
 /* *names: the first topics that this broker knows more of; empty: none.  False: no answer. */
 static bool ask_broker(struct cli *cli, const struct image_broker *b, const struct image *state,
 		       const char **names)
@@ -120,7 +140,6 @@ static bool ask_broker(struct cli *cli, const struct image_broker *b, const stru
 	Weir__ControllerState *controller;
 	Weir__Snapshot *snapshot;
 	struct image *theirs;
-	int n = 0;
 
 	*names = "";
 	if (b->n_endpoints == 0 ||
@@ -128,12 +147,7 @@ static bool ask_broker(struct cli *cli, const struct image_broker *b, const stru
 		    ERR_OK ||
 	    !(theirs = view_fold(snapshot)))
 		return false;
-	for (int32_t i = 0; i < theirs->n_topics && n < NAMED_MAX; i++)
-		if (topic_is_ahead(image_topic_at(theirs, i), state))
-			*names =
-				arena_printf(&cli->mem, "%s%s%s", *names, n++ ? ", " : "",
-					     text_of_user_str(cli, image_topic_at(theirs, i)->name))
-					.at;
+	*names = name_newer_topics(cli, theirs, state);
 	image_put(theirs);
 	return true;
 }
@@ -149,20 +163,39 @@ static int refuse_loss(struct cli *cli, const struct recover *r, int32_t broker,
 			cli, CLI_UNSAFE,
 			"the brokers followed different controllers: broker %d has different "
 			"metadata for %s. With --accept-loss the most recent metadata of any "
-			"broker is used, and replicas that it lacks are kept as -stray",
+			"broker is used: " EFFECT_OF_LOSS,
 			broker, names);
 	if (*names)
 		return cli_fail(cli, CLI_UNSAFE,
 				"broker %d has newer metadata than %s, for %s. Recover with "
-				"--from-brokers, which loses nothing, or add --accept-loss: "
-				"replicas that the old metadata lacks are then kept as -stray",
+				"--from-brokers, which loses nothing, or add "
+				"--accept-loss: " EFFECT_OF_LOSS,
 				broker, state, names);
 	return cli_fail(
 		cli, CLI_UNSAFE,
 		"broker %d has seen newer metadata than %s, and has restarted since. Recover from "
 		"a newer directory, or with --from-brokers if a broker is still running, or add "
-		"--accept-loss: replicas that the old metadata lacks are then kept as -stray",
+		"--accept-loss: " EFFECT_OF_LOSS,
 		broker, state);
+}
+
+static bool has_store(const struct image *im)
+{
+	for (int32_t i = 0; i < im->n_brokers; i++)
+		if (im->brokers[i]->has_store)
+			return true;
+	return false;
+}
+
+/* Kafka's protocol, which ask_broker uses, does not describe remote logs. */
+static int check_uploads(struct cli *cli, const struct recover *r, const struct image_broker *b)
+{
+	struct broker_metadata known = { 0 };
+	int code = broker_metadata_read(cli, b, &known);
+	const char *names = code ? "" : name_newer_topics(cli, known.image, r->image);
+
+	image_put(known.image);
+	return *names ? refuse_loss(cli, r, b->id, names) : code;
 }
 
 static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
@@ -176,6 +209,7 @@ static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
 		enum history_verdict verdict = history_judge(r->image, seen);
 		bool is_ahead = history_is_refused(verdict);
 		const char *names = "";
+		int code;
 
 		r->seen = history_position_max(r->seen, seen);
 		s->is_behind |= is_ahead;
@@ -183,11 +217,14 @@ static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
 			s->n_asked++;
 		else if (memory != BROKER_RESTARTED)
 			fprintf(stderr, "warning: broker %d does not respond\n", b->id);
-		if (verdict == HISTORY_CONTINUES) /* it may still know deleted topics */
+		/* A broker that is behind may still know deleted topics. */
+		if (verdict == HISTORY_CONTINUES || cli_switch(cli, "accept-loss"))
 			continue;
-		if ((*names || (memory == BROKER_RESTARTED && is_ahead)) &&
-		    !cli_switch(cli, "accept-loss"))
+		if (*names || (memory == BROKER_RESTARTED && is_ahead))
 			return refuse_loss(cli, r, b->id, names);
+		if (memory == BROKER_HAS_IMAGE && has_store(r->image) &&
+		    (code = check_uploads(cli, r, b)))
+			return code;
 	}
 	if (r->is_old && s->n_asked == 0 && !cli_switch(cli, "accept-loss"))
 		return cli_fail(
@@ -236,6 +273,9 @@ static void tell_plan(struct cli *cli, const struct recover *r, const int32_t *v
 	       r->id, cluster_of(r), text_of_ids(cli, voters, im->n_voters), im->offset - 1,
 	       r->term, r->last_ms < 0 ? "-" : text_of_time(cli, r->last_ms), im->n_topics,
 	       im->n_brokers, s->n_users, s->n_asked, im->n_brokers);
+	if (has_store(im))
+		puts("tiered topics    lack the records that were uploaded after that record; weir "
+		     "tier verify finds them");
 	if (!is_new(r))
 		printf("backup copy      %s\n", r->copy);
 	if (new_quorum_users(im) > 0 && has_source(cli))
@@ -328,7 +368,7 @@ static int open_disk(struct cli *cli, struct recover *r)
 	return CLI_OK;
 }
 
-/* In the place of what somebody may not see he gets a record of nothing. */
+/* A record that was hidden from the user is saved as a no-op. */
 static int open_saved(struct cli *cli, const char *path, struct recover *r,
 		      struct broker_metadata *out)
 {
@@ -342,7 +382,7 @@ static int open_saved(struct cli *cli, const char *path, struct recover *r,
 					 saved->controller->cluster_id };
 	r->last_ms = saved->time_ms;
 	r->is_old = true;
-	is_whole = out->image && out->image->n_voters > 0;
+	is_whole = out->image && out->image->n_voters > 0 && !remote_logs_have_summary(out->image);
 	for (size_t i = 0; i < saved->snapshot->n_records; i++)
 		is_whole &=
 			saved->snapshot->records[i]->body_case != WEIR__METADATA_RECORD__BODY_NOOP;

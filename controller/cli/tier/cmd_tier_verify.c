@@ -72,10 +72,8 @@ static int load_segments(struct cli *cli, struct image **out)
 		return code;
 	if (response->body_case == WEIR__RESPONSE__BODY_SNAPSHOT)
 		*out = view_fold(response->snapshot);
-	for (int32_t i = 0; *out && i < meta_rows_n((*out)->remote_logs); i++)
-		if (remote_log_is_summary(meta_rows_at((*out)->remote_logs, i)))
-			return cli_fail(cli, CLI_UNREACHABLE, "%s: it needs a running controller",
-					what);
+	if (*out && remote_logs_have_summary(*out))
+		return cli_fail(cli, CLI_UNREACHABLE, "%s: it needs a running controller", what);
 	return *out ? CLI_OK : link_fail_unexpected(cli, what);
 }
 
@@ -302,12 +300,14 @@ static void check_store_id(struct verification *v)
 }
 
 /* The metadata names an object from before it is written until after it is deleted.  So one that
- * exists both before and after an image without it has no owner. */
-static void find_unowned(struct verification *v, const struct stored_partition *p)
+ * exists both before and after an image without it has no owner.  True: such an object is a
+ * complete segment. */
+static bool find_unowned(struct verification *v, const struct stored_partition *p)
 {
 	const struct remote_log *log =
 		remote_log_find(v->after, p->name.topic_id, p->name.partition);
 	struct bucket *b = &v->bucket;
+	bool has_segment = false;
 	struct map owned;
 
 	map_init(&owned, 0);
@@ -320,6 +320,8 @@ static void find_unowned(struct verification *v, const struct stored_partition *
 			map_put(&owned, remote_log_get_garbage(log, i).id, v);
 	}
 	for (int i = 0; i < p->n_objects && !b->failure; i++) {
+		int n_before = v->n_unowned;
+
 		if (map_find(&owned, p->objects[i].name.id))
 			continue;
 		for (enum tier_part part = TIER_LOG; part <= TIER_INDEX; part++) {
@@ -331,8 +333,22 @@ static void find_unowned(struct verification *v, const struct stored_partition *
 						&why))
 				BUCKET_PUSH(b, v->unowned, v->n_unowned, key);
 		}
+		has_segment |= v->n_unowned - n_before > 1;
 	}
 	map_fini(&owned);
+	return has_segment;
+}
+
+static void judge_owners(struct verification *v, const struct stored_topic *t)
+{
+	for (int32_t i = 0; i < t->n_partitions; i++)
+		if (find_unowned(v, &t->partitions[i]))
+			add_problem(v, bucket_printf(&v->bucket, "%s-%d", t->name, i),
+				    GRADE_WARNING,
+				    "the store has segments that the metadata lacks, as after a "
+				    "recovery. They may be the only copies: save them with weir "
+				    "tier restore TOPIC --trimmed --as NAME, then delete the "
+				    "objects without an owner");
 }
 
 static void judge_all(struct verification *v)
@@ -347,9 +363,8 @@ static void judge_all(struct verification *v)
 		else
 			judge_by_bucket(v, &v->checks[i]);
 	for (int i = 0; v->before && i < v->catalog.n_topics; i++)
-		for (int32_t k = 0; k < v->catalog.topics[i].n_partitions; k++)
-			if (is_selected(v->cli, &v->catalog.topics[i]))
-				find_unowned(v, &v->catalog.topics[i].partitions[k]);
+		if (is_selected(v->cli, &v->catalog.topics[i]))
+			judge_owners(v, &v->catalog.topics[i]);
 	if (v->bucket.failure)
 		add_problem(v, NULL, GRADE_UNKNOWN, v->bucket.failure);
 	else if (v->bytes == 0 && v->grade == GRADE_OK)
@@ -404,8 +419,6 @@ static void print_text(const struct verification *v)
 	}
 	for (int i = 0; i < v->n_unowned; i++)
 		printf("no owner, so no broker will delete it: %s\n", v->unowned[i]);
-	if (v->n_unowned > 0)
-		puts("after a recovery of the metadata, these may be the only copies of records");
 	printf("%s: partitions %d, segments %lld, %s, checked against %s\n",
 	       health_format_outcome(v->grade), v->n_checks, (long long)v->n_segments,
 	       text_of_bytes(cli, v->bytes),
