@@ -22,6 +22,10 @@ static void print_value_json(struct json *, const char *key, struct value);
 static size_t size_of(const ProtobufCFieldDescriptor *f)
 {
 	switch (f->type) {
+	case PROTOBUF_C_TYPE_SINT64:
+	case PROTOBUF_C_TYPE_SFIXED64:
+	case PROTOBUF_C_TYPE_UINT64:
+	case PROTOBUF_C_TYPE_FIXED64:
 	case PROTOBUF_C_TYPE_INT64: return sizeof(int64_t);
 	case PROTOBUF_C_TYPE_DOUBLE: return sizeof(double);
 	case PROTOBUF_C_TYPE_BOOL: return sizeof(protobuf_c_boolean);
@@ -29,18 +33,39 @@ static size_t size_of(const ProtobufCFieldDescriptor *f)
 	case PROTOBUF_C_TYPE_MESSAGE: return sizeof(void *);
 	case PROTOBUF_C_TYPE_BYTES: return sizeof(ProtobufCBinaryData);
 	case PROTOBUF_C_TYPE_INT32:
-	case PROTOBUF_C_TYPE_ENUM: return sizeof(int32_t);
 	case PROTOBUF_C_TYPE_SINT32:
 	case PROTOBUF_C_TYPE_SFIXED32:
-	case PROTOBUF_C_TYPE_SINT64:
-	case PROTOBUF_C_TYPE_SFIXED64:
 	case PROTOBUF_C_TYPE_UINT32:
 	case PROTOBUF_C_TYPE_FIXED32:
-	case PROTOBUF_C_TYPE_UINT64:
-	case PROTOBUF_C_TYPE_FIXED64:
-	case PROTOBUF_C_TYPE_FLOAT: break;
+	case PROTOBUF_C_TYPE_ENUM: return sizeof(int32_t);
+	case PROTOBUF_C_TYPE_FLOAT: return sizeof(float);
 	}
-	UNREACHABLE(); /* our .proto files use none of these */
+	UNREACHABLE();
+}
+
+/* Printed in hex, as in the keys of objects: a JSON number would lose their last digits. */
+static bool is_wide_id(const ProtobufCFieldDescriptor *f)
+{
+	return f->type == PROTOBUF_C_TYPE_UINT64 || f->type == PROTOBUF_C_TYPE_FIXED64;
+}
+
+static bool is_real(const ProtobufCFieldDescriptor *f)
+{
+	return f->type == PROTOBUF_C_TYPE_DOUBLE || f->type == PROTOBUF_C_TYPE_FLOAT;
+}
+
+static double get_real(struct value v)
+{
+	return v.field->type == PROTOBUF_C_TYPE_DOUBLE ? *(const double *)v.at
+						       : (double)*(const float *)v.at;
+}
+
+static int64_t get_integer(struct value v)
+{
+	if (v.field->type == PROTOBUF_C_TYPE_UINT32 || v.field->type == PROTOBUF_C_TYPE_FIXED32)
+		return *(const uint32_t *)v.at;
+	return size_of(v.field) == sizeof(int64_t) ? *(const int64_t *)v.at
+						   : *(const int32_t *)v.at;
 }
 
 /* How many values the field has: 0 or 1, or as many as it is repeated. */
@@ -109,22 +134,22 @@ static const char *resource_text(int32_t type)
 			    : "unknown";
 }
 
-static bool scalar_text(struct value v, char *out, size_t cap)
+static const char *format_scalar(struct value v, char *out, size_t cap)
 {
 	struct text t;
 
 	text_init(&t, out, cap);
 	if (strcmp(v.field->name, "resource_type") == 0)
 		text_printf(&t, "%s", resource_text(*(const int32_t *)v.at));
-	else if (v.field->type == PROTOBUF_C_TYPE_INT64)
-		text_printf(&t, "%" PRId64, *(const int64_t *)v.at);
-	else if (v.field->type == PROTOBUF_C_TYPE_DOUBLE)
-		text_printf(&t, "%.15g", *(const double *)v.at);
-	else if (v.field->type == PROTOBUF_C_TYPE_INT32)
-		text_printf(&t, "%" PRId32, *(const int32_t *)v.at);
 	else if (v.field->type == PROTOBUF_C_TYPE_BOOL)
 		text_printf(&t, "%s", *(const protobuf_c_boolean *)v.at ? "true" : "false");
-	return t.n > 0;
+	else if (is_wide_id(v.field))
+		text_printf(&t, "%016" PRIx64, *(const uint64_t *)v.at);
+	else if (is_real(v.field))
+		text_printf(&t, "%.15g", get_real(v));
+	else
+		text_printf(&t, "%" PRId64, get_integer(v));
+	return out;
 }
 
 static const char *enum_text(struct value v)
@@ -221,8 +246,8 @@ static void print_value_text(const struct record_names *names, struct value v)
 		fputs(text, stdout);
 	} else if (v.field->type == PROTOBUF_C_TYPE_ENUM) {
 		fputs(enum_text(v), stdout);
-	} else if (scalar_text(v, text, sizeof(text))) {
-		fputs(text, stdout);
+	} else {
+		fputs(format_scalar(v, text, sizeof(text)), stdout);
 	}
 }
 
@@ -260,12 +285,12 @@ static void print_value_json(struct json *j, const char *key, struct value v)
 		json_str(j, key, str_of(enum_text(v)));
 	else if (v.field->type == PROTOBUF_C_TYPE_BOOL)
 		json_bool(j, key, *(const protobuf_c_boolean *)v.at != 0);
-	else if (v.field->type == PROTOBUF_C_TYPE_INT64)
-		json_i64(j, key, *(const int64_t *)v.at);
-	else if (v.field->type == PROTOBUF_C_TYPE_DOUBLE)
-		json_f64(j, key, *(const double *)v.at);
+	else if (is_wide_id(v.field))
+		json_str(j, key, str_of(format_scalar(v, text, sizeof(text))));
+	else if (is_real(v.field))
+		json_f64(j, key, get_real(v));
 	else
-		json_i64(j, key, *(const int32_t *)v.at);
+		json_i64(j, key, get_integer(v));
 }
 
 /* ---- records --------------------------------------------------------------------------------- */

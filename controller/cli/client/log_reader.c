@@ -27,13 +27,14 @@ int log_reader_page(struct cli *cli, int64_t from, int64_t count, Weir__LogEntri
 int log_reader_all(struct cli *cli, int64_t to, Weir__LogEntries **out)
 {
 	Weir__LogEntries *all = arena_must(&cli->mem, sizeof(*all)), *page;
-	int64_t from = 0, first = -1;
+	int64_t from = 0, first = -1, requested;
 	size_t cap = 0;
 	int code;
 
 	weir__log_entries__init(all);
-	/* An empty page: the log ends before `to`. */
+	/* No progress: the log ends before `to`, or starts after it. */
 	do {
+		requested = from;
 		if ((code = log_reader_page(cli, from, to - from, &page)))
 			return code;
 		/* The first page says where the log begins, and with that how many records there
@@ -49,7 +50,7 @@ int log_reader_all(struct cli *cli, int64_t to, Weir__LogEntries **out)
 			all->entries[all->n_entries++] = page->entries[i];
 			from = page->entries[i]->offset + 1;
 		}
-	} while (page->n_entries && from < to);
+	} while (from > requested && from < to);
 	all->start = first;
 	all->end = from;
 	*out = all;

@@ -4,6 +4,7 @@
  * show the same.  The leaves are sorted once; diff walks two sorted lists side by side. */
 #include "controller/cli/model/tree.h"
 #include "common/meta/mirrors.h"
+#include "common/meta/remote_log.h"
 #include "common/base/text.h"
 #include "common/meta/config/dynamic_conf.h"
 #include "controller/cli/base/out.h"
@@ -136,7 +137,16 @@ static void add_partition(struct tree *t, const char *topic, const struct image_
 	number(t, path, "copied_end", p->mirroring.copied_end);
 }
 
-static void add_topic(struct tree *t, const struct image_topic *topic)
+static void add_remote_log(struct tree *t, const char *topic, const struct remote_log *r)
+{
+	const char *path = arena_printf(&t->cli->mem, "%s/%d", topic, r->partition).at;
+
+	number(t, path, "remote_start", r->start);
+	number(t, path, "remote_end", r->end);
+	number(t, path, "remote_segments", r->n_segments);
+}
+
+static void add_topic(struct tree *t, const struct image *im, const struct image_topic *topic)
 {
 	const char *path =
 		arena_printf(&t->cli->mem, "/topics/%.*s", (int)topic->name.n, topic->name.at).at;
@@ -150,6 +160,9 @@ static void add_topic(struct tree *t, const struct image_topic *topic)
 	configs(t, path, topic->configs, topic->n_configs);
 	for (int32_t i = 0; i < topic->n_partitions; i++)
 		add_partition(t, path, image_partition(topic, i), i);
+	REMOTE_LOGS_FOR (r, im, topic->id)
+		if (r->is_open)
+			add_remote_log(t, path, r);
 }
 
 static void add_mirror(struct tree *t, const Weir__MirrorRecord *m)
@@ -185,7 +198,7 @@ void tree_of(struct tree *t, struct cli *cli, const struct image *im)
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		add_broker(t, im->brokers[i]);
 	for (int32_t i = 0; i < im->n_topics; i++)
-		add_topic(t, image_topic_at(im, i));
+		add_topic(t, im, image_topic_at(im, i));
 	for (int32_t i = 0; i < meta_rows_n(im->mirrors); i++)
 		add_mirror(t, mirror_at(im, i));
 	broker_configs(t, "/configs/brokers", im->broker_configs, im->n_broker_configs);
