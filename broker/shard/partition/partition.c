@@ -65,7 +65,8 @@ void partition_resolve_conf(struct partition *p, const struct image_topic *t)
 		last->topic_id = t->id;
 	}
 	p->conf = last->conf;
-	if (partition_get_remote(p)) /* a broker's default may have changed */
+	p->ignores_compaction = p->conf.is_compacted && partition_get_remote(p);
+	if (p->ignores_compaction) /* a broker's default may have changed */
 		p->conf.is_compacted = false;
 }
 

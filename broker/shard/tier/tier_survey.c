@@ -10,10 +10,10 @@
 
 #define STALE_MS 60000
 
-enum trouble { GAP, COMPACTED, NOT_OPEN, STUCK, TROUBLES };
+enum trouble { GAP, COMPACTED, NOT_COMPACTED, NOT_OPEN, STUCK, TROUBLES };
 /* So many surveys in a row must find it in the same partition, without an upload between them. */
 static const int64_t surveys_needed[TROUBLES] = {
-	[GAP] = 1, [COMPACTED] = 1, [NOT_OPEN] = 4, [STUCK] = 30
+	[GAP] = 1, [COMPACTED] = 1, [NOT_COMPACTED] = 1, [NOT_OPEN] = 4, [STUCK] = 30
 };
 
 struct suspect {
@@ -99,6 +99,8 @@ static void visit_partition(struct partition *p, void *arg)
 		s->next.totals.bytes += r->bytes;
 		s->next.totals.garbage += r->n_garbage;
 	}
+	if (p->ignores_compaction)
+		note_suspect(s, NOT_COMPACTED, p, r);
 	if (r && r->n_segments > 0 && p->replica.log_start > r->end)
 		note_suspect(s, GAP, p, r);
 	else if (p->conf.remote_storage && !p->conf.remote_copy_disabled &&
@@ -212,6 +214,9 @@ static struct str describe_trouble(const struct tier_survey *s, enum trouble tro
 	if (trouble == COMPACTED)
 		return STR("is not being tiered, because it is compacted: set "
 			   "cleanup.policy=delete, or switch remote.storage.enable off");
+	if (trouble == NOT_COMPACTED)
+		return STR("is tiered, so it ignores the compaction in its cleanup.policy, but a "
+			   "mirror of it would not: set cleanup.policy=delete on the topic");
 	if (trouble == NOT_OPEN)
 		return arena_printf(mem, "is not being tiered: %s%s",
 				    explain_not_open(s->broker, mem), disks);

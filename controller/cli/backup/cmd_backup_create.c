@@ -1,5 +1,6 @@
 /* cmd_backup_create.c - weir backup create: one more generation in a backup directory. */
 #include "common/base/uuid_pb.h"
+#include "common/meta/remote_log.h"
 #include "common/meta/restoring.h"
 #include "common/schema/registry.h"
 #include "controller/cli/backup/backup_copy.h"
@@ -44,6 +45,24 @@ static bool is_portable(struct str config)
 	       !str_eq(config, STR("follower.replication.throttled.replicas"));
 }
 
+/* Brokers ignore a default that would compact a tiered topic, so its restore must not compact. */
+static void drop_unused_compaction(struct create_run *r, const struct image_topic *from,
+				   struct config_list *own)
+{
+	const char *policy = backup_config_value(own->v, own->n, "cleanup.policy");
+
+	if (!policy)
+		policy = backup_config_value(r->defaults.v, r->defaults.n, "cleanup.policy");
+	if (!policy || !strstr(policy, "compact"))
+		return;
+	REMOTE_LOGS_FOR (log, r->cluster.view.image, from->id)
+		if (log->is_open) {
+			backup_config_set(&r->cluster.mem, own, STR("cleanup.policy"),
+					  strstr(policy, "delete") ? STR("delete") : STR(""));
+			return;
+		}
+}
+
 static Weir__BackupTopic *describe_topic(struct create_run *r, const struct image_topic *from)
 {
 	struct arena *mem = &r->cluster.mem;
@@ -61,6 +80,7 @@ static Weir__BackupTopic *describe_topic(struct create_run *r, const struct imag
 	for (int32_t i = 0; i < from->n_configs; i++)
 		if (is_portable(from->configs[i].name))
 			backup_config_set(mem, &own, from->configs[i].name, from->configs[i].value);
+	drop_unused_compaction(r, from, &own);
 	t->configs = own.v;
 	t->n_configs = own.n;
 	for (size_t i = 0; i < r->defaults.n; i++)
