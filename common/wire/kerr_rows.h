@@ -79,7 +79,7 @@
 	X(SECURITY_DISABLED, 54, false, "no authorizer is configured")                             \
 	X(OPERATION_NOT_ATTEMPTED, 55, false,                                                      \
 	  "not tried, because another part of the request failed")                                 \
-	X(KAFKA_STORAGE_ERROR, 56, true, "the log directory failed")                               \
+	X(KAFKA_STORAGE_ERROR, 56, true, "the log directory or the object store failed")           \
 	X(LOG_DIR_NOT_FOUND, 57, false, "the broker has no such log directory")                    \
 	X(SASL_AUTHENTICATION_FAILED, 58, false, "authentication failed")                          \
 	X(UNKNOWN_PRODUCER_ID, 59, false, "the partition has no state for this producer id")       \

@@ -4,6 +4,7 @@
  * Each broker is asked as a debugging consumer for the begin and end of its own replicas, and as a
  * consumer for what it leads. */
 #include "common/base/text.h"
+#include "common/wire/kerr.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/out.h"
@@ -43,6 +44,17 @@ static void add_partition_rows(struct listing *l, const struct partition_offsets
 	}
 }
 
+/* An empty cell would say that no record is as new as that time. */
+static void check_lookup(struct cli *cli, const struct partition_task *t)
+{
+	if (t->error && !cli->late_code)
+		cli->late_code = cli_fail(
+			cli, CLI_PARTLY,
+			"%s-%d: the lookup by time failed: %s (%s); see weir cluster check",
+			cli_z(cli, t->query.topic), t->query.partition, kerr_text(t->error),
+			kerr_name(t->error));
+}
+
 static void topic_rows(struct listing *l, struct offsets all)
 {
 	const struct partition_task *starts, *stable, *at_time = NULL;
@@ -55,6 +67,8 @@ static void topic_rows(struct listing *l, struct offsets all)
 	for (int i = 0; i < all.n; i++) {
 		add_partition_rows(l, &all.v[i], starts, dispatch_get_offset(&stable[i]),
 				   at_time ? dispatch_get_offset(&at_time[i]) : -1);
+		if (at_time && all.v[i].at.hw >= 0)
+			check_lookup(l->cli, &at_time[i]);
 		starts += image_partition(all.v[i].topic, all.v[i].number)->replicas.n;
 	}
 }

@@ -110,7 +110,9 @@ static const struct partition_task *list_offsets(struct cli *cli, const struct t
 				  cuts[i].code ? DISPATCH_SKIP : DISPATCH_LEADER, time_ms);
 	dispatch_list_offsets(cli, &tasks, UP_TO_HIGH_WATERMARK, CLUSTER_REQUEST_MS);
 	for (int i = 0; i < tasks.n; i++)
-		if (tasks.v[i].error)
+		if (tasks.v[i].error == KERR_KAFKA_STORAGE_ERROR)
+			cuts[i].code = KERR_KAFKA_STORAGE_ERROR;
+		else if (tasks.v[i].error && !cuts[i].code)
 			cuts[i].code = KERR_LEADER_NOT_AVAILABLE;
 	return tasks.v;
 }

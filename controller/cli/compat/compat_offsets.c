@@ -1,5 +1,6 @@
 /* compat_offsets.c - kafka-get-offsets: topic:partition:offset, a line each. */
 #include "common/base/text.h"
+#include "common/wire/kerr.h"
 #include "controller/cli/compat/compat.h"
 #include "controller/cli/model/offsets.h"
 
@@ -115,8 +116,11 @@ static int print_topic(struct cli *cli, const struct image_topic *t, int64_t tim
 		if (tasks.v[i].error)
 			fprintf(stderr,
 				"Skip getting offsets for topic-partition %.*s-%d due to error: "
-				"its leader does not respond\n",
-				(int)t->name.n, t->name.at, tasks.v[i].query.partition);
+				"%s\n",
+				(int)t->name.n, t->name.at, tasks.v[i].query.partition,
+				tasks.v[i].error == KERR_KAFKA_STORAGE_ERROR
+					? kerr_text(tasks.v[i].error)
+					: "its leader does not respond");
 		else if (offset >= 0)
 			printf("%.*s:%d:%" PRId64 "\n", (int)t->name.n, t->name.at,
 			       tasks.v[i].query.partition, offset);

@@ -92,14 +92,15 @@ static void offset_plan_look(struct cli *cli, const struct view *v, struct offse
 /* ---- where to -------------------------------------------------------------------------------- */
 
 /* The first record of that time or later; the end when all are older. */
-static int64_t offset_at(struct cli *cli, const struct group_partition *p, int64_t time_ms)
+static int64_t find_offset_at(struct cli *cli, struct offset_step *s, int64_t time_ms)
 {
+	const struct group_partition *p = &s->at;
 	struct partition_tasks one = { 0 };
 	int64_t offset;
 
 	dispatch_add_task(cli, &one, p->topic->name, p->number, DISPATCH_LEADER, time_ms);
 	dispatch_list_offsets(cli, &one, UP_TO_HIGH_WATERMARK, CLUSTER_REQUEST_MS);
-	if (one.v->error)
+	if ((s->code = one.v->error))
 		return -1;
 	offset = dispatch_get_offset(one.v);
 	return offset < 0 ? p->end : offset;
@@ -118,7 +119,7 @@ static void offset_step_find(struct cli *cli, const struct offset_aim *aim, stru
 	case TO_LATEST: to = p->end; break;
 	case TO_CURRENT: to = p->committed < 0 ? p->end : p->committed; break;
 	case TO_OFFSET: to = aim->n; break;
-	case TO_TIME: to = offset_at(cli, p, aim->n); break;
+	case TO_TIME: to = find_offset_at(cli, s, aim->n); break;
 	case BY_SHIFT: to = p->committed + i64_min(aim->n, INT64_MAX - p->committed); break;
 	}
 	if (to >= 0 || aim->where == BY_SHIFT)
