@@ -117,6 +117,14 @@ struct str remote_logs_get_topic_name(const struct image *im, struct uuid topic_
 	return t ? t->name : r ? r->deleted_name : (struct str){ 0 };
 }
 
+bool image_has_store(const struct image *im)
+{
+	for (int32_t i = 0; i < im->n_brokers; i++)
+		if (im->brokers[i]->has_store)
+			return true;
+	return false;
+}
+
 bool remote_logs_have_summary(const struct image *im)
 {
 	for (int32_t i = 0; i < meta_rows_n(im->remote_logs); i++)

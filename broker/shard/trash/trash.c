@@ -276,6 +276,7 @@ static void begin_operation(struct trash *t, struct trash_call *c)
 
 	list_remove(&c->node);
 	*op = (struct operation){ .trash = t, .call = c, .list = WEIR__TRASH_ENTRIES__INIT };
+	op->list.has_is_tiered = op->list.is_tiered = t->broker->object_store != NULL;
 	arena_init(&op->mem, SIZE_MAX);
 	m = op->request = copy_message(&op->mem, &c->request->base);
 	op->phase = m->n_stage > 0 ? PHASE_FIND : PHASE_LIST;

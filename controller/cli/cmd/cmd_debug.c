@@ -137,6 +137,8 @@ static void add_all(struct bundle *b)
 				.path = "metadata snapshot save",
 				.arg = arena_printf(&b->cli->mem, "%s/metadata.weir", b->dir).at });
 	if (has_view) {
+		if (v.image->remote_logs)
+			add(b, &(struct piece){ .file = "tier.json", .path = "tier status" });
 		add_brokers(b, v.image);
 		view_fini(&v);
 	}

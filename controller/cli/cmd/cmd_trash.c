@@ -135,6 +135,8 @@ static int select_items(struct cli *cli, struct trash_list *list, bool may_be_em
 	list->n_items = n;
 	if (n > 0 || may_be_empty)
 		return CLI_OK;
+	if (list->lacks_store)
+		return trash_report_missing_store(cli);
 	return cli_fail(cli, CLI_MISSING, "%s is not in the trash%s; see: weir trash list", name,
 			list->n_silent + list->n_too_old > 0 ? " of the brokers that responded"
 							     : "");
@@ -164,6 +166,8 @@ static int run_with_trash(struct cli *cli, const char *topic,
 static int list_items(struct cli *cli, const struct view *v, struct trash_list *list)
 {
 	print_items(cli, v, list);
+	if (list->lacks_store)
+		return trash_report_missing_store(cli);
 	return list->n_silent > 0 ? CLI_PARTLY : CLI_OK;
 }
 
@@ -217,6 +221,40 @@ static int32_t select_remote_topics(struct cli *cli, const struct view *v,
 	return n;
 }
 
+static bool has_partition(const struct trash_item *item, int32_t partition)
+{
+	for (int32_t i = 0; i < item->n_copies; i++)
+		if (item->copies[i].entry->partition == partition)
+			return true;
+	return false;
+}
+
+/* The store is purged for a whole topic, which may be more than an item's id stands for. */
+static int announce_remote_purge(struct cli *cli, const struct view *v,
+				 const struct trash_list *list, struct remote_topic t)
+{
+	bool is_by_id = cli->n_args > 0 && strcmp(cli->args[0], t.name) != 0;
+	int64_t n_segments = 0;
+
+	REMOTE_LOGS_FOR (r, v->image, t.id) {
+		if (is_by_id && r->deleted_ms == 0 && r->start > 0 && r->n_garbage > 0 &&
+		    !has_partition(&list->items[0], r->partition))
+			return cli_fail(
+				cli, CLI_UNSAFE,
+				"in the object store, this would also purge the trimmed records of "
+				"%s-%d; to purge all partitions: weir trash purge %s",
+				t.name, r->partition, t.name);
+		n_segments += r->n_garbage;
+	}
+	fprintf(stderr, "note: this includes all deleted records of %s in the object store\n",
+		t.name);
+	if (n_segments > 0)
+		fprintf(stderr,
+			"note: up to %lld trimmed segments there are not counted in the table\n",
+			(long long)n_segments);
+	return CLI_OK;
+}
+
 static int purge_items(struct cli *cli, const struct view *v, struct trash_list *list)
 {
 	struct remote_topic *remote;
@@ -227,10 +265,8 @@ static int purge_items(struct cli *cli, const struct view *v, struct trash_list 
 		return cli_fail(cli, CLI_DENIED,
 				"the trash has topics that you are not authorized to describe: "
 				"name a topic instead of --all");
-	for (int32_t i = 0; i < n_remote; i++)
-		fprintf(stderr,
-			"note: this includes the deleted records of %s in the object store\n",
-			remote[i].name);
+	for (int32_t i = 0; !code && i < n_remote; i++)
+		code = announce_remote_purge(cli, v, list, remote[i]);
 	if (!code && list->n_items + n_remote > 0 && !cli_switch(cli, "dry-run")) {
 		code = confirm(cli, "purge the trash of", cli->n_args > 0 ? cli->args[0] : "all",
 			       NULL);

@@ -6,6 +6,7 @@
 #include "common/base/text.h"
 #include "broker/log/format/checkpoint.h"
 #include "broker/log/format/logdir.h"
+#include "common/meta/remote_log.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/offline/compare.h"
 #include "controller/cli/local/local.h"
@@ -248,6 +249,7 @@ static int verify_all(struct cli *cli, struct local *l, const struct view *v, st
 {
 	struct offsets at;
 	int code = CLI_OK, n = 0;
+	bool is_tiered = false;
 
 	offsets_load(cli, v, NULL, 0, &at);
 	for (int i = 0; i < at.n; i++) {
@@ -259,9 +261,13 @@ static int verify_all(struct cli *cli, struct local *l, const struct view *v, st
 		if (!is_meant(cli, t->name, name))
 			continue;
 		n++;
+		is_tiered |= remote_log_find(v->image, t->id, at.v[i].number) != NULL;
 		if (!verify_one(o, l, &at.v[i], name))
 			code = CLI_FAILED;
 	}
+	if (is_tiered)
+		fputs("note: records in the object store are not compared; see weir tier verify\n",
+		      stderr);
 	return n ? code : CLI_MISSING;
 }
 

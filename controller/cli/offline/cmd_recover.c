@@ -179,14 +179,6 @@ static int refuse_loss(struct cli *cli, const struct recover *r, int32_t broker,
 		broker, state);
 }
 
-static bool has_store(const struct image *im)
-{
-	for (int32_t i = 0; i < im->n_brokers; i++)
-		if (im->brokers[i]->has_store)
-			return true;
-	return false;
-}
-
 /* Kafka's protocol, which ask_broker uses, does not describe remote logs. */
 static int check_uploads(struct cli *cli, const struct recover *r, const struct image_broker *b)
 {
@@ -222,7 +214,7 @@ static int ask_brokers(struct cli *cli, struct recover *r, struct survey *s)
 			continue;
 		if (*names || (memory == BROKER_RESTARTED && is_ahead))
 			return refuse_loss(cli, r, b->id, names);
-		if (memory == BROKER_HAS_IMAGE && has_store(r->image) &&
+		if (memory == BROKER_HAS_IMAGE && image_has_store(r->image) &&
 		    (code = check_uploads(cli, r, b)))
 			return code;
 	}
@@ -273,7 +265,7 @@ static void tell_plan(struct cli *cli, const struct recover *r, const int32_t *v
 	       r->id, cluster_of(r), text_of_ids(cli, voters, im->n_voters), im->offset - 1,
 	       r->term, r->last_ms < 0 ? "-" : text_of_time(cli, r->last_ms), im->n_topics,
 	       im->n_brokers, s->n_users, s->n_asked, im->n_brokers);
-	if (has_store(im))
+	if (image_has_store(im))
 		puts("tiered topics    lack the records that were uploaded after that record; weir "
 		     "tier verify finds them");
 	if (!is_new(r))

@@ -97,6 +97,7 @@ int trash_collect(struct cli *cli, const struct view *v, const char *topic, stru
 				message.at ? message.at : "");
 		out->n_too_old += error == KERR_INVALID_REQUEST;
 		out->n_silent += error && error != KERR_INVALID_REQUEST;
+		out->lacks_store |= !error && lists[i]->is_tiered && v->controller->id < 0;
 		n += error ? 0 : lists[i]->n_entries;
 	}
 	n += (size_t)meta_rows_n(im->remote_logs);
@@ -113,6 +114,13 @@ int trash_collect(struct cli *cli, const struct view *v, const char *topic, stru
 		return cli_fail(cli, CLI_UNREACHABLE,
 				"no broker returned the contents of its trash");
 	return CLI_OK;
+}
+
+int trash_report_missing_store(struct cli *cli)
+{
+	return cli_fail(cli, CLI_PARTLY,
+			"records in the object store are neither listed nor purged, because no "
+			"controller responds: start one, and run the command again");
 }
 
 int trash_purge_item(struct cli *cli, const struct view *v, const struct trash_item *item,
@@ -268,7 +276,7 @@ static int purge_topic(struct cli *cli, const struct view *v, const char *name, 
 				"%s is not purged on every broker; when all brokers respond again: "
 				"weir trash purge %s",
 				name, name);
-	return code;
+	return !code && list.lacks_store ? trash_report_missing_store(cli) : code;
 }
 
 int trash_purge_deleted(struct cli *cli, const Weir__Response *response, int code)

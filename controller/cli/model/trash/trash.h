@@ -9,10 +9,13 @@ struct trash_list {
 	const struct trash_item *all; /* as they were before a command selected some */
 	int32_t n_all;
 	int32_t n_silent, n_too_old; /* brokers; stderr names them */
+	bool lacks_store;            /* the cluster is tiered, and no controller responds */
 };
 /* topic NULL: all.  An exit code; CLI_OK also when only some brokers answered. */
 must_check int trash_collect(struct cli *, const struct view *, const char *topic,
 			     struct trash_list *);
+/* For a list with lacks_store: prints what is missing, and returns the exit code. */
+int trash_report_missing_store(struct cli *);
 /* An exit code, after a sentence. */
 must_check int trash_ask(struct cli *, const struct image_broker *, const Weir__TrashRequest *,
 			 const Weir__TrashEntries **out);

@@ -10,14 +10,6 @@
 #define REMOVAL_WAIT_MS 15000
 #define REMOVAL_POLL_MS 200
 
-bool trash_remote_has_store(const struct image *im)
-{
-	for (int32_t i = 0; i < im->n_brokers; i++)
-		if (im->brokers[i]->has_store)
-			return true;
-	return false;
-}
-
 /* A purge ends its time in the trash. */
 static bool is_restorable(const struct remote_log *r)
 {
@@ -145,7 +137,7 @@ int trash_remote_purge(struct cli *cli, const struct image *im, const char *topi
 	struct remnants left;
 	int code;
 
-	if (!trash_remote_has_store(im))
+	if (!image_has_store(im))
 		return CLI_OK;
 	if ((code = load_remnants(cli, id, partition, &left)) || !left.is_tiered)
 		return code;

@@ -6,7 +6,6 @@
 
 #define TRASH_IN_STORE INT32_MAX /* in place of a broker */
 
-bool trash_remote_has_store(const struct image *);
 /* The remote log that a restore of the item brings back, or NULL. */
 const struct remote_log *trash_remote_find(const struct image *, const struct trash_item *,
 					   int32_t partition);

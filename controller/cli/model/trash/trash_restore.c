@@ -254,7 +254,7 @@ static bool was_tiered(const struct restore *r)
 
 	for (size_t i = 0; i < e->n_configs; i++)
 		topic_conf_set(&conf, str_of(e->configs[i]->name), str_of(e->configs[i]->value));
-	return conf.remote_storage && trash_remote_has_store(r->image);
+	return conf.remote_storage && image_has_store(r->image);
 }
 
 static int check_remote_logs(const struct restore *r)
