@@ -7,6 +7,7 @@
 #include "controller/core/decide.h"
 
 #include "common/base/mark.h"
+#include "common/meta/remote_log.h"
 
 static bool can_take_over(const struct image *im, const struct image_partition *p, int32_t broker)
 {
@@ -87,6 +88,13 @@ void decide_report_divergence(struct ctl_result *r, const struct ctl_cmd *cmd)
 	}
 }
 
+/* No election shortens a remote log, so the follower would give up its own records instead. */
+static bool is_conflict_uploaded(const struct remote_log *remote, const struct image_partition *p)
+{
+	return remote && remote->is_open && p->cuts.n > 0 &&
+	       remote->end > p->cuts.offsets[p->cuts.n - 1];
+}
+
 struct kerr_why resolve_conflict(struct ctl_result *r, const struct image_topic *t,
 				 int32_t partition, int32_t keep)
 {
@@ -100,6 +108,11 @@ struct kerr_why resolve_conflict(struct ctl_result *r, const struct image_topic 
 		return because(r, KERR_INVALID_REQUEST,
 			       "Broker %d is neither the leader nor the replica in conflict (%d).",
 			       keep, p->conflict);
+	if (keep != p->leader && p->leader >= 0 &&
+	    is_conflict_uploaded(remote_log_find(im, t->id, partition), p))
+		return because(r, KERR_POLICY_VIOLATION,
+			       "The leader's records are in the object store already. Keep its "
+			       "log, and get the follower's records with weir trash restore.");
 	if (!can_take_over(im, p, keep))
 		return because(r, KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE,
 			       "Broker %d is not available; start it first.", keep);

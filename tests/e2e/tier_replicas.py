@@ -2,11 +2,12 @@
 """The replicas of a tiered partition: local retention, trims, new replicas, and leaders that lack records."""
 import os
 import shutil
+import signal
 import tempfile
 from pathlib import Path
 
 from lib.clients import producer, send_ok
-from lib.cluster import expect, expect_eq, main, test, wait_for
+from lib.cluster import NEVER_FENCED, expect, expect_eq, main, test, wait_for
 from lib.mirror_groups import commit, wait_offset
 from lib.msg import call
 from lib.tier import EARLIEST, EARLIEST_LOCAL, LATEST, Tiered, get_offset, make_value, read_records, write_records
@@ -216,6 +217,68 @@ def lost_markers_of_uploaded_transactions_are_written_again():
             for name in (topic, f"{topic}-copy"):
                 got[name] = [int(value.split()[0]) for _, value in read_records(c, name)]
         expect_eq({name: v for name, v in got.items() if v != list(range(21))}, {}, "topics with wrong records")
+
+
+def overwrite_acknowledged_records(c, ends):
+    """Broker 2 is down with records 50 to 59.  Broker 1 is restored without them, and uploads others."""
+    directory, copy = f"{c.nodes[1]['dir']}/data", f"{c.dir}/copy"
+    for topic in ends:
+        c.create_tiered(topic, assignment=[[1, 2]], min_insync_replicas=1, local_retention_bytes=None)
+        write_records(c, topic, range(50))
+        c.wait_uploaded(topic, 50)
+    with c.store_outage():
+        os.kill(c.nodes[1]["pid"], signal.SIGSTOP)
+        shutil.copytree(directory, copy)
+        os.kill(c.nodes[1]["pid"], signal.SIGCONT)
+        for topic in ends:
+            write_records(c, topic, range(50, 60))
+        checkpoint = Path(c.log_dir(2, topic)).with_name("replication-offset-checkpoint")
+        wait_for(lambda: checkpoint.exists() and checkpoint.read_text().count(" 0 60") == len(ends), 30, "the high watermarks")
+        c.kill(2)
+        for topic in ends:
+            c.wait_isr(topic, [1])
+        c.kill(1)
+    shutil.rmtree(directory)
+    os.rename(copy, directory)
+    c.restart(1)
+    for topic, end in ends.items():
+        c.weir("configs", "set", f"topics/{topic}", "local.retention.ms=1")
+        write_records(c, topic, range(1050, 1000 + end))
+        c.wait_only_remote(topic, end)
+
+
+def expect_in_trash(c, topic):
+    c.wait_isr(topic, [1, 2])
+    found = set()
+    for item in c.json("trash", "list", topic)["items"]:
+        c.weir("trash", "restore", item["id"], "--as", item["id"])
+        found |= {value for _, value in read_records(c, item["id"])}
+    expect(found >= set(map(make_value, range(50, 60))), f"the trash lacks acknowledged records of {topic}")
+
+
+@test
+def a_follower_keeps_records_that_differ_from_the_store():
+    ends = {"longer": 200, "level": 60}
+    with Tiered(2, controller_conf=NEVER_FENCED) as c:
+        overwrite_acknowledged_records(c, ends)
+        c.restart(2)
+        wait_for(lambda: len(c.json("partitions", "resolve")["items"]) == len(ends), 60, "the conflicts")
+        done = c.weir("partitions", "resolve", "--keep", "follower", "--yes", check=False)
+        expect(done.returncode == 1 and "object store" in done.stdout, done)
+        c.weir("partitions", "resolve", "--keep", "leader", "--yes")
+        for topic, end in ends.items():
+            expect_in_trash(c, topic)
+            expect_records(c, topic, [*range(50), *range(1050, 1000 + end)])
+
+
+@test
+def a_follower_that_cannot_compare_uses_the_trash():
+    with Tiered(2, controller_conf=NEVER_FENCED) as c:
+        overwrite_acknowledged_records(c, {"t": 200})
+        with c.store_outage():
+            c.restart(2)
+            c.wait_isr("t", [1, 2])
+        expect_in_trash(c, "t")
 
 
 main()

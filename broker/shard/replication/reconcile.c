@@ -194,6 +194,11 @@ void reconcile_report_refusal(struct partition *p, int64_t offset, int64_t leade
 	send_report(c);
 }
 
+bool reconcile_is_in_conflict(const struct partition *p)
+{
+	return gather_facts(p).metadata->has_conflict;
+}
+
 bool reconcile_missed_tombstones(const struct partition *p, int64_t leaders)
 {
 	struct divergence_facts f = gather_facts(p);

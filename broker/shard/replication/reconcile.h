@@ -23,3 +23,4 @@ void reconcile_free(struct partition *);
 /* Leader, for a follower's fetch that diverges.  True: the follower must not truncate. */
 bool reconcile_favour_follower(struct partition *, int32_t follower, int64_t broker_epoch,
 			       int64_t follower_end, int32_t follower_epoch);
+bool reconcile_is_in_conflict(const struct partition *); /* until an operator chooses a log */

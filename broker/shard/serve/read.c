@@ -492,6 +492,11 @@ static bool diverges(const struct read_call *c, struct read_op *op, const struct
 
 	if (c->replica < 0)
 		e = remote_lookup_find_epoch_end(p, op->last_fetched_epoch, op->offset, &end);
+	/* A follower that ends below the local start compares its log with the store itself. */
+	else if (op->offset == p->replica.log_start &&
+		 op->offset > i64_max(op->log_start_of_follower, partition_get_start(p)) &&
+		 remote_lookup_get_epoch(p, op->offset - 1) > op->last_fetched_epoch)
+		end = (struct epoch_entry){ op->last_fetched_epoch, op->offset - 1 };
 	if (e) {
 		wait_for_store(op, p, e);
 		return false;

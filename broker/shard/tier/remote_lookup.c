@@ -189,6 +189,51 @@ enum err remote_lookup_find_epoch_end(const struct partition *p, int32_t epoch, 
 	return ERR_OK;
 }
 
+/* Lowers end->start_offset to the start of the first epoch above `epoch`; end->epoch precedes it. */
+static void limit_to_epoch(const struct remote_index *index, int64_t segment_end, int32_t epoch,
+			   struct epoch_entry *end)
+{
+	for (int32_t i = 0; i < index->epochs.n; i++) {
+		struct epoch_entry entry = index->epochs.v[i];
+
+		if (entry.start_offset >= i64_min(segment_end, end->start_offset))
+			return;
+		if (entry.epoch > epoch)
+			end->start_offset = entry.start_offset;
+		else
+			end->epoch = entry.epoch;
+	}
+}
+
+/* Logs with the same epoch at an offset are equal up to it. */
+enum err remote_lookup_find_divergence(const struct partition *p, int64_t *offset)
+{
+	const struct remote_log *remote = partition_get_remote(p);
+	int64_t log_end = *offset = plog_end(p->log);
+	int32_t own = epoch_cache_at(&p->epochs, log_end - 1);
+	int32_t last = remote_log_find_offset(remote, log_end - 1);
+	int32_t place = i32_min(remote_log_find_epoch(remote, own), last);
+	struct epoch_entry end = { EPOCH_NONE, log_end };
+
+	if (own < 0 || remote_log_get_segment(remote, last).last_epoch == own)
+		return ERR_OK;
+	if (place > 0)
+		end.epoch = remote_log_get_segment(remote, place - 1).last_epoch;
+	for (; place <= last && end.start_offset == log_end; place++) {
+		struct remote_segment segment = remote_log_get_segment(remote, place);
+		struct remote_index *index;
+		enum err e = remote_cache_get_index(p, &segment, REMOTE_NOW, &index);
+
+		if (e)
+			return e;
+		limit_to_epoch(index, segment.end, own, &end);
+	}
+	*offset = i64_max(remote->start,
+			  i64_min(end.start_offset,
+				  epoch_cache_truncation_point(&p->epochs, end, log_end, log_end)));
+	return ERR_OK;
+}
+
 int32_t remote_lookup_get_epoch(const struct partition *p, int64_t offset)
 {
 	const struct remote_log *remote = get_needed_remote(p);

@@ -21,6 +21,9 @@ must_check enum err remote_lookup_find_max_time(const struct partition *, struct
 /* As partition_find_epoch_end.  An end at or above `enough` may be too low, but not below it. */
 must_check enum err remote_lookup_find_epoch_end(const struct partition *, int32_t epoch,
 						 int64_t enough, struct epoch_entry *);
+/* Finds the offset from which the local log has other records than the remote log, or else its end.
+ * That end must be at or below the remote log's. */
+must_check enum err remote_lookup_find_divergence(const struct partition *, int64_t *offset);
 
 /* The rest downloads nothing. */
 int32_t remote_lookup_get_epoch(const struct partition *, int64_t offset); /* or EPOCH_NONE */
