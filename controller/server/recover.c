@@ -236,14 +236,17 @@ static enum err vote_alone(struct recover *r)
 	return image_apply(r->image, &m);
 }
 
-/* Readers of the store trust the highest id, so new ones must exceed those of the lost records. */
-static void advance_remote_logs(struct image *im)
+/* Readers of the store trust the highest id, so new ones must exceed those of the lost records.
+ * Those may include an undelete, so a deleted topic of an old state stays until it is purged. */
+static void advance_remote_logs(struct image *im, bool is_old)
 {
 	for (int32_t i = 0; i < meta_rows_n(im->remote_logs); i++) {
 		Weir__RemoteLogRecord m = remote_log_make_record(meta_rows_at(im->remote_logs, i));
 
 		m.version += i64_min(REMOTE_VERSIONS_AHEAD, (UINT32_MAX - m.version) / 2);
 		m.description = 0;
+		if (is_old && m.deleted_ms != 0 && m.trash_ms != 0)
+			m.trash_ms = INT64_MAX;
 		ASSERT(remote_logs_apply(&im->remote_logs, &m) == ERR_OK);
 	}
 }
@@ -291,7 +294,7 @@ static void dump(void *state, void (*each)(void *arg, const Weir__MetadataRecord
 static enum err write_state(struct recover *r)
 {
 	go_ahead(r);
-	advance_remote_logs(r->image);
+	advance_remote_logs(r->image, r->is_old);
 	return mlog_write_snapshot(r->env, r->dir, r->image->offset,
 				   r->image->history.recovered.epoch, dump, r->image);
 }

@@ -59,6 +59,8 @@ def a_state_before_the_metadata_log_is_refused():
         for i in range(30):
             c.weir("configs", "set", "topics/t", "leader.replication.throttled.replicas=" + ",".join([f"0:{i % 10}"] * 7000))
         wait_for(lambda: c.weir("metadata", "ls", "--at", "1", check=False).returncode == MISSING, 30, "the log to roll")
+        c.create("later", rf=1)    # the log is not empty
+        expect_result(c, "metadata diff 1", MISSING, "the log starts at")
 
 
 @test

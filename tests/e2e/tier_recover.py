@@ -5,8 +5,9 @@ from pathlib import Path
 
 from history import back_up, start
 from lib.cluster import expect, expect_eq, main, test, wait_for
-from lib.tier import Tiered, make_value, read_records, write_records
+from lib.tier import EARLIEST, Tiered, get_offset, make_value, read_records, write_records
 from recover import is_refused, lose_all
+from tier_control import wait_finding
 
 
 def offload(c, topic, first, end):
@@ -81,11 +82,72 @@ def forgotten_uploads_are_reported_and_stay_restorable():
             c.weir("tier", "restore", topic, "--trimmed", "--as", f"{topic}-copy")
             expect_records(c, f"{topic}-copy", 350)
             done = c.weir("tier", "verify", topic, "-o", "json", check=False)
-            expect_eq((done.returncode, "--trimmed" in done.stdout), (1, True), done.stdout)
+            expect_eq((done.returncode, "--unowned" in done.stdout), (1, True), done.stdout)
             for key in json.loads(done.stdout)["unowned"]:
                 Path(c.store_dir, key).unlink()
             c.weir("tier", "verify", topic)
         expect("weir tier verify" in plan, plan)
+
+
+def recover_with_loss(c, saved):
+    c.weir(*lose_all(c), "--yes", *saved, "--accept-loss")
+    start(c, 101)
+    wait_for(lambda: "no object is deleted" in c.log_text(1), 30, "the broker to get the recovered metadata")
+
+
+@test
+def a_forgotten_deletion_or_undelete_loses_no_upload():
+    with Tiered(1) as c:
+        for topic in ("deleted", "undeleted"):
+            c.create_tiered(topic)
+            offload(c, topic, 0, 50)
+        c.weir("topics", "delete", "undeleted", "--yes")
+        saved = save_metadata(c)
+        wait_for(lambda: c.json("trash", "list")["items"][0]["brokers"], 30, "the entry in the trash")
+        c.weir("topics", "undelete", "undeleted")
+        for topic in ("deleted", "undeleted"):
+            offload(c, topic, 50, 150)
+        c.weir("topics", "delete", "deleted", "--yes")
+        recover_with_loss(c, saved)
+        c.weir("configs", "set", "brokers/1", "log.trash.retention.ms=1")
+        before = set(c.list_objects(".log"))
+        c.create_tiered("witness")
+        offload(c, "witness", 0, 50)
+        c.weir("topics", "delete", "witness", "--yes")
+        wait_for(lambda: set(c.list_objects(".log")) <= before, 30, "the trash's time to pass")
+        for topic in ("deleted", "undeleted"):
+            c.weir("tier", "restore", topic, "--unowned", "--as", f"{topic}-copy")
+            expect_records(c, f"{topic}-copy", 150)
+
+
+@test
+def a_forgotten_trim_skips_no_record():
+    with Tiered(1) as c:
+        c.create_tiered("t")
+        offload(c, "t", 0, 50)
+        saved = save_metadata(c)
+        offload(c, "t", 50, 200)
+        c.weir("topics", "trim", "t", "--before", "70", "--yes")
+        recover_with_loss(c, saved)
+        wait_finding(c, "t-0 lacks offsets 50 to")
+        expect_eq(get_offset(c, "t", EARLIEST), 0, "the start")
+
+
+@test
+def a_forgotten_switch_off_keeps_local_records_in_the_trash():
+    with Tiered(1) as c:
+        c.create_tiered("t", local_retention_bytes=100000)
+        write_records(c, "t", range(50))
+        c.wait_uploaded("t", 50)
+        saved = save_metadata(c)
+        c.weir("configs", "set", "topics/t", "remote.storage.enable=false", "remote.log.delete.on.disable=true",
+               "file.delete.delay.ms=0", "--yes")
+        wait_for(lambda: not c.list_objects(".log"), 30, "the objects to go")
+        write_records(c, "t", range(50, 300))
+        recover_with_loss(c, saved)
+        c.wait_only_remote("t", 150)
+        c.weir("trash", "restore", "t", "--as", "back")
+        expect_eq(read_records(c, "back")[:50], [(i, make_value(i)) for i in range(50)], "the records without an object")
 
 
 main()

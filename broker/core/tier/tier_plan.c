@@ -139,6 +139,8 @@ void tier_note_facts(struct tier_state *s, const struct tier_facts *f)
 					  .deletions = s->deletions };
 		return;
 	}
+	if (s->trim_to <= r->start) /* or it would apply again to metadata that is rolled back */
+		s->trim_to = 0;
 	is_current = is_described(f);
 	if (is_current)
 		s->needed_from = r->n_segments ? remote_log_get_segment(r, 0).id : r->checkpoint_id;

@@ -304,9 +304,16 @@ int32_t discard_plan_expiry(struct discard_expiry *x, struct partition *p)
 	return n;
 }
 
+/* Recovered metadata may name objects that were deleted since.  A mirror has its source's epochs. */
+static bool starts_before_recovery(const struct partition *p)
+{
+	return p->epochs.n > 0 && !p->mirroring.is_copy &&
+	       p->epochs.v[0].epoch < p->shard->image->history.recovered.highest_epoch;
+}
+
 void discard_begin_expiry(struct discard_expiry *x, struct partition *p)
 {
-	if (x->is_tiered) /* the store has these records */
+	if (x->is_tiered && !starts_before_recovery(p)) /* the store has these records */
 		return;
 	x->former = p->former_retention.limits;
 	if (x->allowed.retention_ms < 0)

@@ -207,7 +207,8 @@ static struct str describe_trouble(const struct tier_survey *s, enum trouble tro
 		return arena_printf(mem,
 				    "lacks offsets %lld to %lld between the tiers, so readers and "
 				    "uploads wait: move the leader to a replica that has them; if "
-				    "none does, save what the store has with `weir tier restore`, "
+				    "none does, save what the store has with `weir tier restore "
+				    "--unowned --as NAME`, "
 				    "then `weir topics trim` below %lld",
 				    (long long)p->remote_end, (long long)p->local_start - 1,
 				    (long long)p->local_start);

@@ -32,7 +32,7 @@ struct conf_row {
 	enum err (*check)(struct str value, struct text *why);
 	const char *zero;        /* a number: why it may not be 0; or NULL */
 	bool is_capped;          /* in a file, a number above max counts as max, with a warning */
-	bool was_ignored;        /* by a release, so an invalid value in a file only draws a warning */
+	bool was_ignored;        /* by a release, so an invalid value in a file only warns */
 	bool is_secret;          /* shown to nobody */
 	bool is_scoped;          /* a listener may have its own: listener.name.NAME.option */
 };

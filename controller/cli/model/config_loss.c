@@ -362,7 +362,8 @@ void config_loss_warn(struct cli *cli, const struct config_loss *loss, const cha
 		if (t->n_unchecked > 0)
 			fprintf(stderr,
 				"warning: %s: records may be deleted in %d partition%s that could "
-				"not be checked (no leader, no response or not authorized): %s\n",
+				"not be checked (no leader, no response, a storage error or not "
+				"authorized): %s\n",
 				name, t->n_unchecked, t->n_unchecked == 1 ? "" : "s", t->reason);
 	}
 }

@@ -187,7 +187,7 @@ const struct cmd tier_commands[] = {
 	{ "tier verify", "[TOPIC]", 0, 1, "check the objects of tiered storage",
 	  "Reads every segment that the metadata names, and checks that the store alone could be\n"
 	  "restored. With --store and without -b, --controller or --profile it needs no cluster.\n"
-	  "It changes nothing. Exit code 1: an object is missing or damaged; 3: unknown.",
+	  "It changes nothing. Exit code 1: an object is missing, damaged or unowned; 3: unknown.",
 	  "weir tier verify orders\nweir tier verify --store s3://archive/weir --quick",
 	  .json = "TierCheck{verdict:str against:str skipped:str? partitions:int segments:int "
 		  "bytes:int problems:[{partition:str? verdict:str problem:str}] unowned:[str]?}",
@@ -208,6 +208,8 @@ const struct cmd tier_commands[] = {
 	  .flags = { FLAGS_STORE,
 		     { "deleted", 0, NULL, "choose among the deleted topics instead" },
 		     { "trimmed", 0, NULL, "include deleted records whose objects still exist" },
+		     { "unowned", 0, NULL,
+		       "end with the last upload that recovered metadata lacks" },
 		     { "replication-factor", 0, "N",
 		       "default: as before, at most one replica per broker" },
 		     { "keep-retention", 0, NULL,

@@ -8,6 +8,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/tiered.h"
+#include "controller/cli/tier/owners.h"
 #include "controller/cli/tier/restore_source.h"
 
 #include <stdio.h>
@@ -32,6 +33,7 @@ struct tier_restore {
 	struct restore_run run;
 	struct restore_context context;
 	struct catalog catalog;
+	struct image *owners; /* with --unowned; else NULL */
 	const char *cluster_id;
 	struct chosen_topic *topics; /* as run.targets */
 	int n_topics, n_losses;
@@ -126,7 +128,7 @@ static const char *find_exclusion(const struct tier_restore *r, const struct sto
 {
 	if (is_half_restored(t))
 		return "is the target of an unfinished restore";
-	if (t->is_deleted == cli_switch(r->cli, "deleted"))
+	if (r->owners || t->is_deleted == cli_switch(r->cli, "deleted"))
 		return NULL;
 	return t->is_deleted ? "was deleted or is no longer tiered; --deleted restores it"
 			     : "is not deleted";
@@ -272,9 +274,12 @@ static void plan_partition(struct tier_restore *r, int place, int32_t number,
 	Weir__BackupPartition *saved = arena_must(&r->cli->mem, sizeof(*saved));
 
 	catalog_load_indexes(&r->context.bucket, p);
+	if (r->owners)
+		owners_rewind_head(&r->context.bucket, r->owners, p);
 	s->context = &r->context;
 	s->is_paced = t->held.n > 0;
-	s->extents = extents_follow_chain(&r->context.bucket, p, cli_switch(r->cli, "trimmed"));
+	s->extents = extents_follow_chain(&r->context.bucket, p,
+					  r->owners || cli_switch(r->cli, "trimmed"));
 	s->end = p->head ? p->head->log_end : 0;
 	s->start = saved->start_offset = s->extents.n > 0 ? s->extents.v[0].base : s->end;
 	BACKUP_PUSH(&r->cli->mem, t->source->partitions, t->source->n_partitions, saved);
@@ -313,7 +318,10 @@ static void plan_topic(struct tier_restore *r, int place, struct backup_progress
 	/* An attempt that left other gaps must not be resumed. */
 	t->origin =
 		arena_printf(mem, "tiered topic %s%s with %d partitions and %lld missing offsets",
-			     stored->id_text, cli_switch(r->cli, "trimmed") ? " --trimmed" : "",
+			     stored->id_text,
+			     r->owners                       ? " --unowned"
+			     : cli_switch(r->cli, "trimmed") ? " --trimmed"
+							     : "",
 			     stored->n_partitions, (long long)n_missing)
 			.at;
 }
@@ -436,6 +444,8 @@ static int run_restore(struct tier_restore *r)
 	for (int i = 0; i < r->catalog.n_topics; i++)
 		update_from_metadata(&r->catalog.topics[i], r->run.cluster.view.image, cli);
 	code = bucket_report_failure(&r->context.bucket);
+	if (!code && cli_switch(cli, "unowned"))
+		code = owners_load_image(cli, &r->owners);
 	code = code ? code : choose_cluster(r);
 	for (int i = 0; !code && i < i32_max(cli->n_args, 1); i++)
 		code = choose_topics(r, cli->n_args > 0 ? cli->args[i] : NULL);
@@ -476,6 +486,7 @@ int cmd_tier_restore(struct cli *cli)
 		code = code ? code : run_restore(&r);
 		bucket_close(&r.context.bucket);
 	}
+	image_put(r.owners);
 	backup_cluster_close(&r.run.cluster);
 	return code;
 }

@@ -2,16 +2,15 @@
  *
  * What should exist is read before the objects are checked and again afterwards.  A finding counts
  * only if both readings support it, so uploads and retention cause no false alarm. */
-#include "common/base/map.h"
 #include "common/meta/health/health.h"
 #include "controller/cli/backup/backup_progress.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/dispatch.h"
-#include "controller/cli/client/link.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/tiered.h"
 #include "controller/cli/tier/extents.h"
+#include "controller/cli/tier/owners.h"
 
 #define PROGRESS_EXTENTS (8 * BUCKET_THREADS)
 #define STORE_ID_BYTES_MAX 64
@@ -54,28 +53,6 @@ static void add_problem(struct verification *v, const char *partition, enum grad
 }
 
 /* ---- what should exist ----------------------------------------------------------------------- */
-
-static int load_segments(struct cli *cli, struct image **out)
-{
-	static const char what[] = "read the list of remote segments";
-	Weir__ReadSnapshot read = WEIR__READ_SNAPSHOT__INIT;
-	Weir__Request request = WEIR__REQUEST__INIT;
-	Weir__Response *response;
-
-	read.has_with_remote_segments = read.with_remote_segments = true;
-	request.body_case = WEIR__REQUEST__BODY_READ_SNAPSHOT;
-	request.read_snapshot = &read;
-	link_refresh(cli);
-	int code = link_call(cli, &request, what, &response);
-
-	if (code)
-		return code;
-	if (response->body_case == WEIR__RESPONSE__BODY_SNAPSHOT)
-		*out = view_fold(response->snapshot);
-	if (*out && remote_logs_have_summary(*out))
-		return cli_fail(cli, CLI_UNREACHABLE, "%s: it needs a running controller", what);
-	return *out ? CLI_OK : link_fail_unexpected(cli, what);
-}
 
 static bool is_selected(const struct cli *cli, const struct stored_topic *t)
 {
@@ -304,21 +281,11 @@ static void check_store_id(struct verification *v)
  * complete segment. */
 static bool find_unowned(struct verification *v, const struct stored_partition *p)
 {
-	const struct remote_log *log =
-		remote_log_find(v->after, p->name.topic_id, p->name.partition);
 	struct bucket *b = &v->bucket;
 	bool has_segment = false;
 	struct map owned;
 
-	map_init(&owned, 0);
-	if (log) {
-		map_put(&owned, log->upload_id, v);
-		map_put(&owned, log->checkpoint_id, v);
-		for (int32_t i = 0; i < log->n_segments; i++)
-			map_put(&owned, remote_log_get_segment(log, i).id, v);
-		for (int32_t i = 0; i < log->n_garbage; i++)
-			map_put(&owned, remote_log_get_garbage(log, i).id, v);
-	}
+	owners_collect_ids(v->after, p, &owned);
 	for (int i = 0; i < p->n_objects && !b->failure; i++) {
 		int n_before = v->n_unowned;
 
@@ -347,7 +314,7 @@ static void judge_owners(struct verification *v, const struct stored_topic *t)
 				    GRADE_WARNING,
 				    "the store has segments that the metadata lacks, as after a "
 				    "recovery. They may be the only copies: save them with weir "
-				    "tier restore TOPIC --trimmed --as NAME, then delete the "
+				    "tier restore TOPIC --unowned --as NAME, then delete the "
 				    "objects without an owner");
 }
 
@@ -442,7 +409,7 @@ static int run_verification(struct verification *v)
 	if (v->n_checks == 0 && cli->n_args > 0 && !v->bucket.failure)
 		return tiered_report_missing(cli, cli->args[0]);
 	read_partitions(v);
-	int code = v->before ? load_segments(cli, &v->after) : CLI_OK;
+	int code = v->before ? owners_load_image(cli, &v->after) : CLI_OK;
 
 	if (code)
 		return code;
@@ -471,7 +438,7 @@ static int load_cluster(struct verification *v, struct view *view)
 				"no cluster",
 				view->controller->cluster_id);
 	v->cluster_id = view->controller->cluster_id;
-	return load_segments(v->cli, &v->before);
+	return owners_load_image(v->cli, &v->before);
 }
 
 int cmd_tier_verify(struct cli *cli)
