@@ -108,8 +108,7 @@ struct kerr_why resolve_conflict(struct ctl_result *r, const struct image_topic 
 		return because(r, KERR_INVALID_REQUEST,
 			       "Broker %d is neither the leader nor the replica in conflict (%d).",
 			       keep, p->conflict);
-	if (keep != p->leader && p->leader >= 0 &&
-	    is_conflict_uploaded(remote_log_find(im, t->id, partition), p))
+	if (keep != p->leader && is_conflict_uploaded(remote_log_find(im, t->id, partition), p))
 		return because(r, KERR_POLICY_VIOLATION,
 			       "The leader's records are in the object store already. Keep its "
 			       "log, and get the follower's records with weir trash restore.");

@@ -231,7 +231,11 @@ def overwrite_acknowledged_records(c, ends):
         shutil.copytree(directory, copy)
         os.kill(c.nodes[1]["pid"], signal.SIGCONT)
         for topic in ends:
-            write_records(c, topic, range(50, 60))
+            p = producer(c, linger_ms=1000)    # one batch, with other boundaries than its replacements
+            p.list_topics(topic, timeout=60)
+            for n in range(50, 60):
+                p.produce(topic, make_value(n))
+            expect_eq(p.flush(60), 0, "records not acknowledged")
         checkpoint = Path(c.log_dir(2, topic)).with_name("replication-offset-checkpoint")
         wait_for(lambda: checkpoint.exists() and checkpoint.read_text().count(" 0 60") == len(ends), 30, "the high watermarks")
         c.kill(2)

@@ -304,11 +304,14 @@ int32_t discard_plan_expiry(struct discard_expiry *x, struct partition *p)
 	return n;
 }
 
-/* Recovered metadata may name objects that were deleted since.  A mirror has its source's epochs. */
+/* Recovered metadata may name objects that were deleted since.  A recovery raises the epochs of the
+ * partitions that exist then, but a mirror's records have those of its source. */
 static bool starts_before_recovery(const struct partition *p)
 {
-	return p->epochs.n > 0 && !p->mirroring.is_copy &&
-	       p->epochs.v[0].epoch < p->shard->image->history.recovered.highest_epoch;
+	int64_t epoch = p->shard->image->history.recovered.highest_epoch;
+
+	return p->epochs.n > 0 && !p->mirroring.is_copy && p->epochs.v[0].epoch < epoch &&
+	       epoch <= p->replica.leader_epoch;
 }
 
 void discard_begin_expiry(struct discard_expiry *x, struct partition *p)
@@ -420,6 +423,17 @@ static enum err cut_as_ordered(struct discard_cut *c, struct plog *log)
 	return e ? e : truncation_append(c->truncation, log, &c->batch);
 }
 
+/* A truncation removes whole batches, and a leader's may have other boundaries. */
+static int64_t find_batch_start(struct plog *log, int64_t offset)
+{
+	struct plog_read first;
+
+	if (plog_read(log, offset, plog_end(log), 1, true, &first))
+		return offset;
+	file_put(first.file);
+	return first.n > 0 ? i64_min(offset, first.first_offset) : offset;
+}
+
 enum err discard_run_cut(struct discard_cut *c, struct plog *log)
 {
 	enum err e;
@@ -428,7 +442,8 @@ enum err discard_run_cut(struct discard_cut *c, struct plog *log)
 		return cut_as_ordered(c, log);
 	if (c->kind == CUT_END) {
 		if (c->trash)
-			trash_put_records(c->trash, log, c->offset, c->old_end);
+			trash_put_records(c->trash, log, find_batch_start(log, c->offset),
+					  c->old_end);
 		return partition_truncate(c->truncation, log, c->offset);
 	}
 	trash_log_start(c->trash, log, c->old_end, c->routine_before_ms);

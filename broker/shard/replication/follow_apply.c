@@ -221,6 +221,37 @@ static enum follow_verdict truncate_at(struct partition *p, int64_t to,
 	return FOLLOW_CUT;
 }
 
+static bool ends_in_store(const struct partition *p, int64_t leader_start)
+{
+	const struct remote_log *remote = partition_get_remote(p);
+	int64_t end = plog_end(p->log);
+
+	return remote && end <= leader_start && end > i64_max(remote->start, plog_start(p->log));
+}
+
+/* The leader cannot compare records that are only in the store, and it may have been restored from
+ * a backup.  An outage of the store must not keep the replica out of the ISR, so the records then
+ * go to the trash. */
+static enum follow_verdict skip_to_local_start(struct partition *p, int64_t leader_start,
+					       int64_t leader_end)
+{
+	static const struct discard uncompared = { DISCARD_BEHIND_REMOTE, EVIDENCE_COMMITTED_COPY };
+	int64_t offset;
+	enum err e;
+
+	if (plog_end(p->log) > partition_get_remote(p)->end) /* late metadata, or a gap */
+		return FOLLOW_REST;
+	e = remote_lookup_find_divergence(p, &offset);
+	if (e && p->follow.n_compares++ < COMPARES_MAX)
+		return FOLLOW_REST;
+	p->follow.n_compares = 0;
+	if (e && reconcile_is_in_conflict(p))
+		return FOLLOW_REST;
+	if (offset < plog_end(p->log))
+		return truncate_at(p, offset, leader_end);
+	return restart_log(p, leader_start, e ? uncompared : behind_leader, NULL);
+}
+
 static enum follow_verdict truncate_log(struct partition *p,
 					const struct fetch_response_partition *r)
 {
@@ -229,6 +260,8 @@ static enum follow_verdict truncate_log(struct partition *p,
 	int64_t to = epoch_cache_truncation_point(&p->epochs, leader_end, p->replica.high_watermark,
 						  end);
 
+	if (to < end && ends_in_store(p, r->log_start_offset))
+		return skip_to_local_start(p, r->log_start_offset, r->high_watermark);
 	if (to == leader_end.start_offset && reconcile_offer_log(p, to)) {
 		follow_drop_responses(p);
 		return FOLLOW_GO_ON;
@@ -330,45 +363,21 @@ static enum err write_piece(struct partition *p, struct piece *piece)
 	return e;
 }
 
-/* The leader cannot compare records that are only in the store, and it may have been restored from
- * a backup.  An outage of the store must not keep the replica out of the ISR, so the records then
- * go to the trash. */
-static enum follow_verdict skip_to_local_start(struct partition *p, int64_t leader_start,
-					       int64_t leader_end)
-{
-	static const struct discard uncompared = { DISCARD_BEHIND_REMOTE, EVIDENCE_COMMITTED_COPY };
-	int64_t offset;
-	enum err e;
-
-	if (plog_end(p->log) > partition_get_remote(p)->end) /* the metadata is late */
-		return FOLLOW_REST;
-	e = remote_lookup_find_divergence(p, &offset);
-	if (e == ERR_PENDING && p->follow.n_compares++ < COMPARES_MAX)
-		return FOLLOW_REST;
-	p->follow.n_compares = 0;
-	if (e && reconcile_is_in_conflict(p))
-		return FOLLOW_REST;
-	if (offset < plog_end(p->log))
-		return truncate_at(p, offset, leader_end);
-	return restart_log(p, leader_start, e ? uncompared : behind_leader, NULL);
-}
-
 /* Ahead of the leader: truncate to its end; all that it has counts as committed, as this response
  * does not say.  Behind its start: nothing we hold is of use any more.  Otherwise the leader's log
  * moved between the two requests: fetch again. */
 enum follow_verdict follow_fit_range(struct partition *p, int64_t leader_start, int64_t leader_end)
 {
-	const struct remote_log *remote = partition_get_remote(p);
 	int64_t end = plog_end(p->log);
 
 	if (leader_end < end)
 		return truncate_at(p, leader_end, leader_start < leader_end ? leader_end + 1 : 0);
 	if (leader_start <= end)
 		return FOLLOW_GO_ON;
-	if (remote && end > i64_max(remote->start, plog_start(p->log)))
+	if (ends_in_store(p, leader_start))
 		return skip_to_local_start(p, leader_start, leader_end);
 	/* A new replica of a partition whose oldest records are deleted always begins so. */
-	log_warn_if(end > 0 && !remote, "follow",
+	log_warn_if(end > 0 && !partition_get_remote(p), "follow",
 		    "the replica is behind the leader's log start: its log restarts at that offset",
 		    F_Z("partition", p->dir_name), F_I64("log_end", end),
 		    F_I64("leader_start", leader_start));

@@ -189,7 +189,7 @@ enum err remote_lookup_find_epoch_end(const struct partition *p, int32_t epoch, 
 	return ERR_OK;
 }
 
-/* Lowers end->start_offset to the start of the first epoch above `epoch`; end->epoch precedes it. */
+/* Lowers `end` to the start of the first epoch above `epoch`, and notes the epoch before it. */
 static void limit_to_epoch(const struct remote_index *index, int64_t segment_end, int32_t epoch,
 			   struct epoch_entry *end)
 {
