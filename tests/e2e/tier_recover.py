@@ -5,8 +5,8 @@ from pathlib import Path
 
 from history import back_up, start
 from lib.cluster import expect, expect_eq, main, test, wait_for
-from lib.tier import EARLIEST, Tiered, get_offset, make_value, read_records, write_records
-from recover import is_refused, lose_all
+from lib.tier import EARLIEST, LATEST, Tiered, get_offset, make_value, read_records, write_records
+from recover import data, is_refused, lose_all
 from tier_control import wait_finding
 
 
@@ -118,6 +118,8 @@ def a_forgotten_deletion_or_undelete_loses_no_upload():
         for topic in ("deleted", "undeleted"):
             c.weir("tier", "restore", topic, "--unowned", "--as", f"{topic}-copy")
             expect_records(c, f"{topic}-copy", 150)
+        c.weir("topics", "undelete", "undeleted", "--accept-loss")
+        expect_eq(get_offset(c, "undeleted", LATEST), 150, "the end, from the stray replica")
 
 
 @test
@@ -131,6 +133,29 @@ def a_forgotten_trim_skips_no_record():
         recover_with_loss(c, saved)
         wait_finding(c, "t-0 lacks offsets 50 to")
         expect_eq(get_offset(c, "t", EARLIEST), 0, "the start")
+
+
+@test
+def a_restore_of_unowned_segments_hides_no_loss():
+    with Tiered(1) as c:
+        saved = save_metadata(c)
+        c.create_tiered("t")
+        offload(c, "t", 0, 100)
+        logs = [Path(path) for path in c.list_objects(".log")]
+        c.weir(*lose_all(c), "--yes", *saved, "--accept-loss")
+        start(c, 101)
+        wait_for(lambda: list(Path(data(c, 1)).glob("t-0.*-stray")), 30, "the broker to give the topic up")
+        wait_for(lambda: c.weir("topics", "create", "probe", "-r", "1", check=False).returncode == 0, 30, "an active broker")
+        c.create_tiered("t")    # of the same name, without unowned segments
+        offload(c, "t", 0, 50)
+        restore = ("tier", "restore", "t", "--unowned", "--as", "copy")
+        for path in (logs[0].with_suffix(".index"), logs[-1].with_suffix(".index"), logs[-1]):
+            path.rename(f"{c.dir}/away")
+            is_refused(c, path.name, *restore)
+            Path(c.dir, "away").rename(path)
+        c.weir(*restore)
+        expect_records(c, "copy", 100)
+        expect_eq([i["reason"] for i in c.json("trash", "list", "t")["items"]], ["stray"], "the trash after local retention")
 
 
 @test

@@ -204,14 +204,15 @@ static struct str describe_trouble(const struct tier_survey *s, enum trouble tro
 	const struct suspect *p = &s->last.suspects[trouble];
 
 	if (trouble == GAP)
-		return arena_printf(mem,
-				    "lacks offsets %lld to %lld between the tiers, so readers and "
-				    "uploads wait: move the leader to a replica that has them; if "
-				    "none does, save what the store has with `weir tier restore "
-				    "--unowned --as NAME`, "
-				    "then `weir topics trim` below %lld",
-				    (long long)p->remote_end, (long long)p->local_start - 1,
-				    (long long)p->local_start);
+		return arena_printf(
+			mem,
+			"lacks offsets %lld to %lld between the tiers, so readers and "
+			"uploads wait: move the leader to a replica that has them; if "
+			"none does, save what the store has with `weir tier restore TOPIC "
+			"--unowned --as NAME`, "
+			"then `weir topics trim` below %lld",
+			(long long)p->remote_end, (long long)p->local_start - 1,
+			(long long)p->local_start);
 	if (trouble == COMPACTED)
 		return STR("is not being tiered, because it is compacted: set "
 			   "cleanup.policy=delete, or switch remote.storage.enable off");

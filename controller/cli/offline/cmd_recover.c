@@ -265,7 +265,7 @@ static void tell_plan(struct cli *cli, const struct recover *r, const int32_t *v
 	       r->id, cluster_of(r), text_of_ids(cli, voters, im->n_voters), im->offset - 1,
 	       r->term, r->last_ms < 0 ? "-" : text_of_time(cli, r->last_ms), im->n_topics,
 	       im->n_brokers, s->n_users, s->n_asked, im->n_brokers);
-	if (image_has_store(im))
+	if (image_has_store(im) && !cli_switch(cli, "from-brokers"))
 		puts("tiered topics    lack the records that were uploaded after that record; weir "
 		     "tier verify finds them");
 	if (!is_new(r))

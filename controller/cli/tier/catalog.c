@@ -180,6 +180,7 @@ static void load_index(struct bucket *b, void *element)
 
 	o->problem = bucket_note_result(b, e, &why);
 	o->previous_id = e ? 0 : index->previous_id;
+	o->log_start = e ? 0 : index->log_start;
 	if (!e && index->records) {
 		o->n_chunks = (int32_t)index->records->n_chunk_ends;
 		o->chunks = bucket_alloc(b, (size_t)o->n_chunks * sizeof(*o->chunks));

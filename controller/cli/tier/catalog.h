@@ -12,6 +12,7 @@ struct stored_object {
 	/* After catalog_load_indexes: */
 	const char *problem; /* its index is missing or damaged */
 	uint64_t previous_id;
+	int64_t log_start;
 	struct tier_chunk *chunks;
 	int32_t n_chunks; /* 0: a checkpoint */
 };

@@ -128,7 +128,9 @@ static const char *find_exclusion(const struct tier_restore *r, const struct sto
 {
 	if (is_half_restored(t))
 		return "is the target of an unfinished restore";
-	if (r->owners || t->is_deleted == cli_switch(r->cli, "deleted"))
+	if (r->owners)
+		return owners_lack_segment(r->owners, t) ? NULL : "has no unowned segment";
+	if (t->is_deleted == cli_switch(r->cli, "deleted"))
 		return NULL;
 	return t->is_deleted ? "was deleted or is no longer tiered; --deleted restores it"
 			     : "is not deleted";

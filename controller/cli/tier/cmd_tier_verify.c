@@ -308,14 +308,17 @@ static bool find_unowned(struct verification *v, const struct stored_partition *
 
 static void judge_owners(struct verification *v, const struct stored_topic *t)
 {
+	const char *advice = bucket_printf(
+		&v->bucket,
+		"the store has segments that the metadata lacks, as after a recovery. They may be "
+		"the only copies: save them with weir tier restore %s --unowned --as NAME, then "
+		"delete the objects without an owner",
+		t->id_text);
+
 	for (int32_t i = 0; i < t->n_partitions; i++)
 		if (find_unowned(v, &t->partitions[i]))
 			add_problem(v, bucket_printf(&v->bucket, "%s-%d", t->name, i),
-				    GRADE_WARNING,
-				    "the store has segments that the metadata lacks, as after a "
-				    "recovery. They may be the only copies: save them with weir "
-				    "tier restore TOPIC --unowned --as NAME, then delete the "
-				    "objects without an owner");
+				    GRADE_WARNING, advice);
 }
 
 static void judge_all(struct verification *v)

@@ -41,6 +41,23 @@ void owners_collect_ids(const struct image *im, const struct stored_partition *p
 		map_put(ids, remote_log_get_garbage(log, i).id, ids);
 }
 
+bool owners_lack_segment(const struct image *im, const struct stored_topic *t)
+{
+	bool is_found = false;
+
+	for (int32_t i = 0; i < t->n_partitions && !is_found; i++) {
+		const struct stored_partition *p = &t->partitions[i];
+		struct map owned;
+
+		owners_collect_ids(im, p, &owned);
+		for (int k = 0; k < p->n_objects; k++)
+			is_found |= p->objects[k].bytes[TIER_LOG] >= 0 &&
+				    !map_find(&owned, p->objects[k].name.id);
+		map_fini(&owned);
+	}
+	return is_found;
+}
+
 void owners_rewind_head(struct bucket *b, const struct image *im, struct stored_partition *p)
 {
 	bool is_rewound = false;
@@ -51,16 +68,17 @@ void owners_rewind_head(struct bucket *b, const struct image *im, struct stored_
 		const struct stored_object *o = &p->objects[i];
 		int64_t end = o->n_chunks > 0 ? o->chunks[o->n_chunks - 1].end : 0;
 
-		if (map_find(&owned, o->name.id) || o->bytes[TIER_LOG] < 0 ||
-		    o->bytes[TIER_INDEX] < 0)
+		if (map_find(&owned, o->name.id) ||
+		    (o->n_chunks == 0 && (is_rewound || o->bytes[TIER_LOG] < 0)))
 			continue;
-		if (o->problem) {
+		if (o->n_chunks == 0) {
 			p->problem = o->problem;
 		} else if (!is_rewound) {
 			is_rewound = true;
 			p->head->id = o->name.id;
 			p->head->previous_id = o->previous_id;
-			p->head->log_start = p->head->log_end = end;
+			p->head->log_start = o->log_start;
+			p->head->log_end = end;
 		} else if (end > p->head->log_end) {
 			p->problem =
 				bucket_printf(b, "%s has later records, of another lost history",

@@ -318,8 +318,8 @@ static int check_plans(const struct restore *r, const struct trash_list *list)
 	if (r->item->newest->n_replicas == 0 && has_remote(r))
 		return cli_fail(
 			r->cli, CLI_UNSAFE,
-			"%s is in the object store, but no longer in the trash of a broker in "
-			"service. It may lack the records that were not uploaded, and would have "
+			"%s is in the object store, but the brokers in service have at most stray "
+			"copies. It may lack the records that were not uploaded, and would have "
 			"no retention limit in place of its configs. Nothing was changed; "
 			"--accept-loss restores what there is",
 			r->item->newest->topic);
