@@ -12,8 +12,9 @@ from markdown import blocks, list_hosts
 from .host import ADDRESSES, LAB, SECONDS, USER, Host
 
 PARTITIONS = 6
-# By default, librdkafka waits a minute for a host that has gone silent.
-PRODUCER_OPTIONS = ("-X enable.idempotence=true -X socket.timeout.ms=8000 -X socket.connection.setup.timeout.ms=5000 "
+# By default, librdkafka waits a minute for a host that has gone silent.  It also counts a broker as down until it
+# next needs that broker, so without -E kcat exits during a quick rolling restart, although no write has failed.
+PRODUCER_OPTIONS = ("-E -X enable.idempotence=true -X socket.timeout.ms=8000 -X socket.connection.setup.timeout.ms=5000 "
                     "-X topic.metadata.refresh.interval.ms=2000")
 FAILED_STEPS = []
 
