@@ -144,7 +144,7 @@ static void suspect_former_leader(struct partition *p, enum kerr e)
 	suspects_add(p);
 }
 
-/* An open remote log keeps compaction off (partition_resolve_conf). */
+/* An open remote log keeps compaction off (topic_conf_of). */
 static void refresh_compaction(struct partition *p)
 {
 	if (!partition_get_remote(p) || p->conf.is_compacted)

@@ -117,6 +117,14 @@ struct str remote_logs_get_topic_name(const struct image *im, struct uuid topic_
 	return t ? t->name : r ? r->deleted_name : (struct str){ 0 };
 }
 
+bool remote_logs_have_open(const struct image *im, struct uuid topic_id)
+{
+	REMOTE_LOGS_FOR (r, im, topic_id)
+		if (r->is_open)
+			return true;
+	return false;
+}
+
 bool image_has_store(const struct image *im)
 {
 	for (int32_t i = 0; i < im->n_brokers; i++)

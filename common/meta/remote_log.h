@@ -78,6 +78,7 @@ const struct remote_log *remote_log_find_next(const struct image *, struct uuid 
 
 /* Of an existing topic, or of a deleted one with remote logs; else null.  It ends in a NUL. */
 struct str remote_logs_get_topic_name(const struct image *, struct uuid topic_id);
+bool remote_logs_have_open(const struct image *, struct uuid topic_id);
 bool image_has_store(const struct image *); /* on any broker */
 int64_t remote_logs_count_segments(const struct image *);
 /* That of the rows which are open or have garbage; 0: there is none, so no store is needed. */

@@ -74,7 +74,7 @@ static struct faults find_faults(struct ctl_result *r, const struct topic_conf *
 
 	if (!c->remote_storage)
 		return f;
-	if (c->is_compacted)
+	if (c->is_compacted || c->ignores_compaction)
 		f.v[0] = "A compacted topic cannot be tiered: remote.storage.enable=true needs "
 			 "cleanup.policy=delete.";
 	f.v[1] = check_limits(r, "ms", time, c->remote_copy_disabled);

@@ -34,6 +34,24 @@ def a_cluster_without_a_store_copies_remote_records():
 
 
 @test
+def an_ignored_default_of_compaction_reaches_no_copy_and_no_new_partition():
+    with Tiered(1) as source, Cluster(1, mirror.CONF) as copy:
+        source.create_tiered("t")
+        write_records(source, "t", range(50))
+        source.wait_uploaded("t", 50)
+        source.weir("configs", "set", "brokers/", "log.cleanup.policy=compact")
+        source.weir("configs", "set", "topics/t", "local.retention.bytes=2")
+        source.weir("topics", "alter", "t", "--partitions", "2")
+        write_records(source, "t", [0], partition=1)
+        source.wait_uploaded("t", 1, partition=1)
+        mirror.create(copy, source)
+        mirror.wait_caught_up(copy, source, "t")
+        mirror.promote(copy)
+        write_records(copy, "t", [50])    # a compacted topic would refuse a record without a key
+        expect_offsets(copy, range(51))
+
+
+@test
 def a_tiered_copy_keeps_its_records_across_a_gap_and_follows_deletions():
     with Cluster(1, mirror.CONF) as source, Tiered(2) as copy:
         source.create("t", rf=1)
@@ -79,4 +97,5 @@ def a_reversal_truncates_the_remote_log_only_with_consent():
         expect_offsets(source, range(200))
 
 
-main()
+if __name__ == "__main__":
+    main()

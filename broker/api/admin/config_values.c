@@ -9,6 +9,7 @@
 #include "broker/shard/base/agreement.h"
 #include "common/base/redact.h"
 #include "common/base/text.h"
+#include "common/meta/remote_log.h"
 
 static bool file_says(const struct req *, const struct conf_row *topic_row);
 static int add_lenient(struct req *, const struct conf_row *topic_row, struct config_level *v,
@@ -36,7 +37,12 @@ int config_topic_levels(struct req *q, const struct image_topic *t, const struct
 		add(v, &n, alias, image_topic_default(t, name), CONFIG_DEFAULT);
 	else
 		add(v, &n, alias, str_of(row->def ? row->def : ""), CONFIG_DEFAULT);
-	return v[0].source == CONFIG_OF_TOPIC ? n : add_lenient(q, row, v, n);
+	if (v[0].source != CONFIG_OF_TOPIC)
+		n = add_lenient(q, row, v, n);
+	/* A tool that copies the topic must not compact records that are kept here. */
+	if (t && str_eq(name, STR("cleanup.policy")) && remote_logs_have_open(q->image, t->id))
+		v[0].value = topic_conf_drop_compaction(v[0].value);
+	return n;
 }
 
 /* Three options have a value that leaves the choice to the cluster or the machine.  Tools compute

@@ -65,9 +65,6 @@ void partition_resolve_conf(struct partition *p, const struct image_topic *t)
 		last->topic_id = t->id;
 	}
 	p->conf = last->conf;
-	p->ignores_compaction = p->conf.is_compacted && partition_get_remote(p);
-	if (p->ignores_compaction) /* a broker's default may have changed */
-		p->conf.is_compacted = false;
 }
 
 struct plog_config partition_log_config(const struct partition *p)

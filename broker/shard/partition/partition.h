@@ -180,7 +180,6 @@ struct partition {
 	struct growth growth;   /* disk_forecast.h */
 	int64_t forecast_growth_bytes; /* the same: the most that it grows within an hour */
 	struct image_mirroring mirroring; /* as of the leader epoch that the replica knows */
-	bool ignores_compaction;          /* of its cleanup.policy, because it is tiered */
 	bool is_read_only;                /* a topic of a mirror, or a sealed one */
 	struct copy_state copy;
 	struct mirror_partition *mirror;  /* broker/mirror's while this leader copies, or NULL */

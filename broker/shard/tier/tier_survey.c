@@ -99,7 +99,7 @@ static void visit_partition(struct partition *p, void *arg)
 		s->next.totals.bytes += r->bytes;
 		s->next.totals.garbage += r->n_garbage;
 	}
-	if (p->ignores_compaction)
+	if (p->conf.ignores_compaction)
 		note_suspect(s, NOT_COMPACTED, p, r);
 	if (r && r->n_segments > 0 && p->replica.log_start > r->end)
 		note_suspect(s, GAP, p, r);
@@ -217,8 +217,9 @@ static struct str describe_trouble(const struct tier_survey *s, enum trouble tro
 		return STR("is not being tiered, because it is compacted: set "
 			   "cleanup.policy=delete, or switch remote.storage.enable off");
 	if (trouble == NOT_COMPACTED)
-		return STR("is tiered, so it ignores the compaction in its cleanup.policy, but a "
-			   "mirror of it would not: set cleanup.policy=delete on the topic");
+		return STR("is tiered, so it ignores the compaction in its cleanup.policy, and "
+			   "without `delete` no record expires: set cleanup.policy=delete on the "
+			   "topic");
 	if (trouble == NOT_OPEN)
 		return arena_printf(mem, "is not being tiered: %s%s",
 				    explain_not_open(s->broker, mem), disks);

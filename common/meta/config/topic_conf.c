@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "common/base/text.h"
+#include "common/meta/remote_log.h"
 #include "common/meta/restoring.h"
 #include "common/meta/topic_names.h"
 #include "common/meta/config/retention_conf.h"
@@ -405,6 +406,20 @@ void topic_conf_of(const struct topic_conf *fixed, const struct image *im, int32
 		out->retention_ms = out->retention_bytes = -1;
 		out->is_compacted = false;
 	}
+	/* A broker's default may change after tiering has begun. */
+	out->ignores_compaction = out->is_compacted && out->remote_storage && topic &&
+				  remote_logs_have_open(im, topic->id);
+	out->is_compacted &= !out->ignores_compaction;
+}
+
+struct str topic_conf_drop_compaction(struct str policy)
+{
+	bool is_deleted = false, is_compacted = false;
+
+	(void)policy_of(policy, &is_deleted, &is_compacted);
+	if (!is_compacted)
+		return policy;
+	return is_deleted ? STR("delete") : STR("");
 }
 
 /* For one value from a record, which the controller has checked; what this version cannot read

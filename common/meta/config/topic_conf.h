@@ -47,6 +47,7 @@ struct topic_conf {
 	bool remote_storage, remote_copy_disabled, remote_delete_on_disable;
 	bool is_pinned;
 	bool is_deleted, is_compacted;           /* cleanup.policy */
+	bool ignores_compaction; /* cleanup.policy has `compact`, but the topic is tiered */
 	struct str cleanup_policy; /* only of an options file; see topic_conf_settle */
 	struct str text; /* of options that are checked and shown, not acted on */
 };
@@ -89,6 +90,8 @@ void topic_conf_settle(struct topic_conf *);
  * own, settled.  topic NULL: what a new topic gets. */
 void topic_conf_of(const struct topic_conf *fixed, const struct image *, int32_t self,
 		   const struct image_topic *topic, struct topic_conf *out);
+/* For a topic that ignores compaction: the rest of a cleanup.policy. */
+struct str topic_conf_drop_compaction(struct str policy);
 /* Does a list of throttled replicas ("0:1,0:2", "*") name this one? */
 bool topic_conf_throttles(struct str list, int32_t partition, int32_t broker);
 void topic_conf_set(struct topic_conf *, struct str name, struct str value); /* invalid: ignored */

@@ -53,14 +53,10 @@ static void drop_unused_compaction(struct create_run *r, const struct image_topi
 
 	if (!policy)
 		policy = backup_config_value(r->defaults.v, r->defaults.n, "cleanup.policy");
-	if (!policy || !strstr(policy, "compact"))
-		return;
-	REMOTE_LOGS_FOR (log, r->cluster.view.image, from->id)
-		if (log->is_open) {
-			backup_config_set(&r->cluster.mem, own, STR("cleanup.policy"),
-					  strstr(policy, "delete") ? STR("delete") : STR(""));
-			return;
-		}
+	if (policy && strstr(policy, "compact") &&
+	    remote_logs_have_open(r->cluster.view.image, from->id))
+		backup_config_set(&r->cluster.mem, own, STR("cleanup.policy"),
+				  topic_conf_drop_compaction(str_of(policy)));
 }
 
 static Weir__BackupTopic *describe_topic(struct create_run *r, const struct image_topic *from)

@@ -146,8 +146,7 @@ static void add_if_affected(struct survey *s, const struct image_topic *t, int32
 					       after->is_deleted, after->retention_ms),
 		.retention_bytes = stricter_limit(before->is_deleted, before->retention_bytes,
 						  after->is_deleted, after->retention_bytes),
-		.starts_compacting = after->is_compacted && !before->is_compacted &&
-				     !(has_remote && after->remote_storage),
+		.starts_compacting = after->is_compacted && !before->is_compacted,
 		.stops_tiering = has_remote && before->remote_storage && !after->remote_storage,
 		.remote = has_remote ? remote : NULL,
 		.offset = { UNKNOWN, UNKNOWN, UNKNOWN },
