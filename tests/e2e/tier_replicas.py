@@ -1,9 +1,12 @@
 #!/usr/bin/python3
 """The replicas of a tiered partition: local retention, trims, new replicas, and leaders that lack records."""
+import contextlib
+import fcntl
 import os
 import shutil
 import signal
 import tempfile
+import time
 from pathlib import Path
 
 from lib.clients import producer, send_ok
@@ -219,7 +222,7 @@ def lost_markers_of_uploaded_transactions_are_written_again():
         expect_eq({name: v for name, v in got.items() if v != list(range(21))}, {}, "topics with wrong records")
 
 
-def overwrite_acknowledged_records(c, ends):
+def overwrite_acknowledged_records(c, ends, local_retention_ms=1):
     """Broker 2 is down with records 50 to 59.  Broker 1 is restored without them, and uploads others."""
     directory, copy = f"{c.nodes[1]['dir']}/data", f"{c.dir}/copy"
     for topic in ends:
@@ -246,9 +249,10 @@ def overwrite_acknowledged_records(c, ends):
     os.rename(copy, directory)
     c.restart(1)
     for topic, end in ends.items():
-        c.weir("configs", "set", f"topics/{topic}", "local.retention.ms=1")
+        c.weir("configs", "set", f"topics/{topic}", f"local.retention.ms={local_retention_ms}")
         write_records(c, topic, range(1050, 1000 + end))
-        c.wait_only_remote(topic, end)
+        c.wait_uploaded(topic, end)
+        c.wait_only_remote(topic, end if local_retention_ms > 0 else 0)
 
 
 def expect_in_trash(c, topic):
@@ -273,6 +277,42 @@ def a_follower_keeps_records_that_differ_from_the_store():
         for topic, end in ends.items():
             expect_in_trash(c, topic)
             expect_records(c, topic, [*range(50), *range(1050, 1000 + end)])
+
+
+@test
+def a_follower_at_a_local_start_inside_an_object_is_compared():
+    """A leader has such a start if another replica, with other segments, made the upload."""
+    with Tiered(2, controller_conf=NEVER_FENCED) as c:
+        c.create_tiered("equal", assignment=[[1, 2]], min_insync_replicas=1, local_retention_bytes=None,
+                        remote_log_copy_disable="true")
+        write_records(c, "equal", range(5))
+        overwrite_acknowledged_records(c, {"t": 100}, local_retention_ms=-2)
+        write_records(c, "equal", range(5, 10))
+        c.weir("configs", "set", "topics/equal", "remote.log.copy.disable=false")
+        c.wait_uploaded("equal", 10)
+        c.kill(1)
+        Path(c.log_dir(1, "t")).with_name("log-start-offset-checkpoint").write_text("0\n2\nt 0 60\nequal 0 5\n")
+        c.restart(1)
+        expect_eq([get_offset(c, topic, EARLIEST_LOCAL) for topic in ("t", "equal")], [60, 5], "the local starts")
+        c.restart(2)
+        c.wait_isr("equal", [1, 2])
+        expect_eq(c.json("trash", "list")["items"], [], "the trash")
+        wait_for(lambda: c.json("partitions", "resolve")["items"], 30, "the conflict")
+        c.weir("partitions", "resolve", "--keep", "leader", "--yes")
+        expect_in_trash(c, "t")
+
+
+@test
+def a_follower_waits_for_a_slow_store():
+    signal.signal(signal.SIGIO, signal.SIG_IGN)
+    with Tiered(2, controller_conf=NEVER_FENCED) as c:
+        overwrite_acknowledged_records(c, {"t": 200})
+        with contextlib.ExitStack() as leases:    # a lease blocks the broker's open()
+            for path in c.list_objects(".index"):
+                fcntl.fcntl(leases.enter_context(open(path, "rb")), fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            c.restart(2)
+            time.sleep(10)
+        wait_for(lambda: c.json("partitions", "resolve")["items"], 30, "the conflict")
 
 
 @test

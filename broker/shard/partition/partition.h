@@ -49,10 +49,10 @@ struct following {         /* the follower's side; owned by follow.c */
 	bool in_session;    /* the leader's session knows the partition */
 	bool is_urgent;     /* tell it now, even past a long poll in flight */
 	bool told_full;     /* its last request said that the disk is full */
-	int8_t n_compares;  /* attempts in a row that waited for an index of the remote log */
 	bool needs_range;   /* out of the leader's range: its log end and start are asked next */
 	int32_t epoch;      /* leader epoch that we follow in */
 	uint64_t since;     /* number of the first request that told our leader epoch */
+	int64_t comparing_since_ms; /* waits for an index of the remote log; 0: does not */
 	int64_t stream_token; /* stream.h; changes with `since`; 0: it takes no stream */
 	int64_t retry_ms, rest_ms; /* rest_ms doubles with every refusal */
 	struct held_response *held; /* while it waits for its log, or NULL */

@@ -62,6 +62,7 @@ void follow_start(struct partition *p, int32_t leader)
 	f->n_members++;
 	me->state = FOLLOW_FETCHING;
 	me->needs_range = false;
+	me->comparing_since_ms = 0;
 	me->rest_ms = PARTITION_REST_MIN_MS;
 	follow_drop_responses(p);
 	me->is_urgent = true;

@@ -18,7 +18,9 @@
 #include "common/base/log.h"
 #include "common/base/mark.h"
 
-#define COMPARES_MAX 12 /* a few seconds, with the default backoff */
+/* For so long a follower waits to compare its log with the object store. */
+#define FAILING_STORE_WAIT_MS 3000
+#define SLOW_STORE_WAIT_MS 30000
 
 struct piece { /* batches to be written by one writev */
 	struct plog_batch v[WRITE_GROUP_BATCHES];
@@ -37,6 +39,9 @@ static bool is_paced(struct partition *, const struct fetch_response_partition *
 static enum follow_verdict refused(struct partition *, int16_t code);
 static enum follow_verdict truncate_log(struct partition *,
 					const struct fetch_response_partition *);
+static bool ends_in_store(const struct partition *, int64_t leader_start);
+static enum follow_verdict skip_to_local_start(struct partition *, int64_t leader_start,
+					       int64_t leader_end);
 static enum follow_verdict fetch_anew(struct partition *, const struct fetch_response_partition *);
 static enum err append_all(struct partition *, const struct fetch_response_partition *,
 			   bool *is_refused);
@@ -57,6 +62,9 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 
 	if (partition_fail_if_lost(p))
 		return FOLLOW_DEAD;
+	if (r->error_code == KERR_OFFSET_MOVED_TO_TIERED_STORAGE &&
+	    ends_in_store(p, r->log_start_offset))
+		return skip_to_local_start(p, r->log_start_offset, r->high_watermark);
 	if (r->error_code != KERR_NONE)
 		return refused(p, r->error_code);
 	if (r->diverging_epoch.end_offset >= 0 || r->diverging_epoch.epoch >= 0)
@@ -144,6 +152,7 @@ static enum follow_verdict judge_cut(struct partition *p, const struct discard_c
 {
 	follow_drop_responses(p);
 	reconcile_end_offer(p);
+	p->follow.comparing_since_ms = 0;
 	if (!e || e == ERR_CLOSED)
 		return FOLLOW_GO_ON;
 	if (e == ERR_DENIED)
@@ -229,6 +238,16 @@ static bool ends_in_store(const struct partition *p, int64_t leader_start)
 	return remote && end <= leader_start && end > i64_max(remote->start, plog_start(p->log));
 }
 
+static bool keep_waiting_for_store(struct partition *p, enum err e)
+{
+	int64_t now_ms = env_mono_ms(p->shard->env);
+
+	if (!p->follow.comparing_since_ms)
+		p->follow.comparing_since_ms = now_ms;
+	return now_ms - p->follow.comparing_since_ms <
+	       (e == ERR_PENDING ? SLOW_STORE_WAIT_MS : FAILING_STORE_WAIT_MS);
+}
+
 /* The leader cannot compare records that are only in the store, and it may have been restored from
  * a backup.  An outage of the store must not keep the replica out of the ISR, so the records then
  * go to the trash. */
@@ -242,10 +261,7 @@ static enum follow_verdict skip_to_local_start(struct partition *p, int64_t lead
 	if (plog_end(p->log) > partition_get_remote(p)->end) /* late metadata, or a gap */
 		return FOLLOW_REST;
 	e = remote_lookup_find_divergence(p, &offset);
-	if (e && p->follow.n_compares++ < COMPARES_MAX)
-		return FOLLOW_REST;
-	p->follow.n_compares = 0;
-	if (e && reconcile_is_in_conflict(p))
+	if (e && (reconcile_is_in_conflict(p) || keep_waiting_for_store(p, e)))
 		return FOLLOW_REST;
 	if (offset < plog_end(p->log))
 		return truncate_at(p, offset, leader_end);

@@ -5,6 +5,7 @@
 #include "broker/shard/base/ctl.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/tier/remote_lookup.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
 #include "common/base/uuid_pb.h"
@@ -218,6 +219,22 @@ bool reconcile_has_uncompared_tail(const struct partition *p, int64_t leader_sta
 	       epoch_cache_latest(&p->epochs) < r->leader_epoch &&
 	       !(r->isr & replica_mask_of(r, &r->self, 1)) &&
 	       !image_ids_has(&gather_facts(p).metadata->elr, r->self);
+}
+
+/* The comparison empties the follower's log, so a replica that may be elected is spared it unless
+ * its records are known to differ.  Its last epoch may have no records. */
+bool reconcile_needs_store(const struct partition *p, int32_t follower, int32_t follower_epoch)
+{
+	const struct replica *r = &p->replica;
+	int32_t epoch;
+
+	if (r->log_start <= partition_get_start(p) || r->log_start > partition_get_remote(p)->end)
+		return false;
+	epoch = remote_lookup_get_epoch(p, r->log_start - 1);
+	if ((replica_maximal_isr(r) & replica_mask_of(r, &follower, 1)) ||
+	    image_ids_has(&gather_facts(p).metadata->elr, follower))
+		return epoch > follower_epoch;
+	return epoch != follower_epoch;
 }
 
 /* The leader resigns before it reports, or it could acknowledge a record that the follower lacks.

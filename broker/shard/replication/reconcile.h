@@ -23,4 +23,7 @@ void reconcile_free(struct partition *);
 /* Leader, for a follower's fetch that diverges.  True: the follower must not truncate. */
 bool reconcile_favour_follower(struct partition *, int32_t follower, int64_t broker_epoch,
 			       int64_t follower_end, int32_t follower_epoch);
+/* Leader, for a follower whose records end at the local start.  True: only the object store can
+ * tell the follower whether these records are the partition's. */
+bool reconcile_needs_store(const struct partition *, int32_t follower, int32_t follower_epoch);
 bool reconcile_is_in_conflict(const struct partition *); /* until an operator chooses a log */

@@ -492,11 +492,6 @@ static bool diverges(const struct read_call *c, struct read_op *op, const struct
 
 	if (c->replica < 0)
 		e = remote_lookup_find_epoch_end(p, op->last_fetched_epoch, op->offset, &end);
-	/* A follower that ends below the local start compares its log with the store itself. */
-	else if (op->offset == p->replica.log_start &&
-		 op->offset > i64_max(op->log_start_of_follower, partition_get_start(p)) &&
-		 remote_lookup_get_epoch(p, op->offset - 1) > op->last_fetched_epoch)
-		end = (struct epoch_entry){ op->last_fetched_epoch, op->offset - 1 };
 	if (e) {
 		wait_for_store(op, p, e);
 		return false;
@@ -509,6 +504,12 @@ static bool diverges(const struct read_call *c, struct read_op *op, const struct
 		MARK(follower_told_to_diverge);
 		op->diverging = end;
 		return true;
+	}
+	if (c->replica >= 0 && op->offset == p->replica.log_start &&
+	    op->offset > op->log_start_of_follower &&
+	    reconcile_needs_store(p, c->replica, op->last_fetched_epoch)) {
+		tell_offsets(c, op, p);
+		op->error = KERR_OFFSET_MOVED_TO_TIERED_STORAGE;
 	}
 	return false;
 }

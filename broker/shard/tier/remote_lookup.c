@@ -137,18 +137,14 @@ enum err remote_lookup_find_max_time(const struct partition *p, struct time_sear
 
 /* ---- leader epochs --------------------------------------------------------------------------- */
 
-/* ERR_NOT_FOUND: the epoch does not end in this segment. */
+/* Notes the last epoch up to `epoch`, and the start of the next.  ERR_NOT_FOUND: none follows in
+ * this segment. */
 static enum err find_end_in_segment(const struct partition *p, struct remote_segment segment,
-				    int32_t epoch, int64_t enough, struct epoch_entry *out)
+				    int32_t epoch, struct epoch_entry *out)
 {
 	struct remote_index *index;
-	enum err e;
+	enum err e = remote_cache_get_index(p, &segment, REMOTE_NOW, &index);
 
-	if (out->epoch == epoch && segment.base >= i64_min(enough, p->replica.log_start)) {
-		out->start_offset = segment.base;
-		return ERR_OK;
-	}
-	e = remote_cache_get_index(p, &segment, REMOTE_NOW, &index);
 	if (e)
 		return e;
 	for (int32_t i = 0; i < index->epochs.n; i++) {
@@ -179,30 +175,20 @@ enum err remote_lookup_find_epoch_end(const struct partition *p, int32_t epoch, 
 	place = remote_log_find_epoch(remote, epoch);
 	if (place > 0 && remote_log_get_segment(remote, place - 1).last_epoch >= 0)
 		out->epoch = remote_log_get_segment(remote, place - 1).last_epoch;
-	for (; e == ERR_NOT_FOUND && place < remote->n_segments; place++)
-		e = find_end_in_segment(p, remote_log_get_segment(remote, place), epoch, enough,
-					out);
+	for (; e == ERR_NOT_FOUND && place < remote->n_segments; place++) {
+		struct remote_segment segment = remote_log_get_segment(remote, place);
+
+		if (out->epoch == epoch && segment.base >= i64_min(enough, p->replica.log_start)) {
+			out->start_offset = segment.base;
+			return ERR_OK;
+		}
+		e = find_end_in_segment(p, segment, epoch, out);
+	}
 	if (e != ERR_NOT_FOUND)
 		return e;
 	if (remote->end < p->replica.log_start)
 		out->epoch = epoch; /* it may have records in the gap between the tiers */
 	return ERR_OK;
-}
-
-/* Lowers `end` to the start of the first epoch above `epoch`, and notes the epoch before it. */
-static void limit_to_epoch(const struct remote_index *index, int64_t segment_end, int32_t epoch,
-			   struct epoch_entry *end)
-{
-	for (int32_t i = 0; i < index->epochs.n; i++) {
-		struct epoch_entry entry = index->epochs.v[i];
-
-		if (entry.start_offset >= i64_min(segment_end, end->start_offset))
-			return;
-		if (entry.epoch > epoch)
-			end->start_offset = entry.start_offset;
-		else
-			end->epoch = entry.epoch;
-	}
 }
 
 /* Logs with the same epoch at an offset are equal up to it. */
@@ -214,20 +200,16 @@ enum err remote_lookup_find_divergence(const struct partition *p, int64_t *offse
 	int32_t last = remote_log_find_offset(remote, log_end - 1);
 	int32_t place = i32_min(remote_log_find_epoch(remote, own), last);
 	struct epoch_entry end = { EPOCH_NONE, log_end };
+	enum err e = ERR_NOT_FOUND;
 
 	if (own < 0 || remote_log_get_segment(remote, last).last_epoch == own)
 		return ERR_OK;
 	if (place > 0)
 		end.epoch = remote_log_get_segment(remote, place - 1).last_epoch;
-	for (; place <= last && end.start_offset == log_end; place++) {
-		struct remote_segment segment = remote_log_get_segment(remote, place);
-		struct remote_index *index;
-		enum err e = remote_cache_get_index(p, &segment, REMOTE_NOW, &index);
-
-		if (e)
-			return e;
-		limit_to_epoch(index, segment.end, own, &end);
-	}
+	for (; e == ERR_NOT_FOUND && place <= last; place++)
+		e = find_end_in_segment(p, remote_log_get_segment(remote, place), own, &end);
+	if (e && e != ERR_NOT_FOUND)
+		return e;
 	*offset = i64_max(remote->start,
 			  i64_min(end.start_offset,
 				  epoch_cache_truncation_point(&p->epochs, end, log_end, log_end)));
