@@ -4,10 +4,12 @@ import json
 from pathlib import Path
 
 from history import back_up, start
-from lib.cluster import expect, expect_eq, main, test, wait_for
+from lib import mirror
+from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.tier import EARLIEST, LATEST, Tiered, get_offset, make_value, read_records, write_records
 from recover import data, is_refused, lose_all
 from tier_control import wait_finding
+from tier_mirror import start_tiered_copy
 
 
 def offload(c, topic, first, end):
@@ -158,21 +160,35 @@ def a_restore_of_unowned_segments_hides_no_loss():
         expect_eq([i["reason"] for i in c.json("trash", "list", "t")["items"]], ["stray"], "the trash after local retention")
 
 
+def forget_a_switch_off(c, source):
+    write_records(source, "t", range(50))
+    c.wait_uploaded("t", 50)
+    saved = save_metadata(c)
+    c.weir("configs", "set", "brokers/", "log.trash.retention.ms=0", "--yes")
+    c.weir("configs", "set", "topics/t", "remote.storage.enable=false", "remote.log.delete.on.disable=true", "--yes")
+    wait_for(lambda: not c.list_objects(".log"), 30, "the objects to go")
+    write_records(source, "t", range(50, 300))
+    wait_for(lambda: get_offset(c, "t", LATEST) == 300, 30, "all records")
+    recover_with_loss(c, saved)
+    c.wait_only_remote("t", 50)
+    c.weir("trash", "restore", "t", "--as", "back")
+    expect_eq(read_records(c, "back")[:50], [(i, make_value(i)) for i in range(50)], "the records without an object")
+
+
 @test
 def a_forgotten_switch_off_keeps_local_records_in_the_trash():
     with Tiered(1) as c:
         c.create_tiered("t", local_retention_bytes=100000)
-        write_records(c, "t", range(50))
-        c.wait_uploaded("t", 50)
-        saved = save_metadata(c)
-        c.weir("configs", "set", "topics/t", "remote.storage.enable=false", "remote.log.delete.on.disable=true",
-               "file.delete.delay.ms=0", "--yes")
-        wait_for(lambda: not c.list_objects(".log"), 30, "the objects to go")
-        write_records(c, "t", range(50, 300))
-        recover_with_loss(c, saved)
-        c.wait_only_remote("t", 150)
-        c.weir("trash", "restore", "t", "--as", "back")
-        expect_eq(read_records(c, "back")[:50], [(i, make_value(i)) for i in range(50)], "the records without an object")
+        forget_a_switch_off(c, c)
+
+
+@test
+def a_forgotten_switch_off_keeps_a_mirrors_local_records_in_the_trash():
+    with Cluster(1, mirror.CONF) as source, Tiered(1) as c:
+        source.create("t", rf=1)
+        start_tiered_copy(c, source)
+        c.weir("configs", "set", "topics/t", "local.retention.bytes=100000")
+        forget_a_switch_off(c, source)
 
 
 main()

@@ -305,13 +305,23 @@ int32_t discard_plan_expiry(struct discard_expiry *x, struct partition *p)
 }
 
 /* Recovered metadata may name objects that were deleted since.  A recovery raises the epochs of the
- * partitions that exist then, but a mirror's records have those of its source. */
-static bool starts_before_recovery(const struct partition *p)
+ * partitions that exist then.  A mirror's records have the epochs of its source, so it doubts all
+ * that was uploaded before this process saw the recovery. */
+static bool starts_before_recovery(struct partition *p)
 {
-	int64_t epoch = p->shard->image->history.recovered.highest_epoch;
+	const struct history_position *recovery = &p->shard->image->history.recovered;
+	const struct remote_log *remote = partition_get_remote(p);
+	struct discarding *d = &p->discarding;
 
-	return p->epochs.n > 0 && !p->mirroring.is_copy && p->epochs.v[0].epoch < epoch &&
-	       epoch <= p->replica.leader_epoch;
+	if (remote && p->mirroring.was_copy && d->recovery_offset != recovery->offset) {
+		d->recovery_offset = recovery->offset;
+		d->recovered_remote_end = remote->end;
+	}
+	if (plog_start(p->log) < d->recovered_remote_end)
+		return true;
+	return p->epochs.n > 0 && !p->mirroring.is_copy &&
+	       p->epochs.v[0].epoch < recovery->highest_epoch &&
+	       recovery->highest_epoch <= p->replica.leader_epoch;
 }
 
 void discard_begin_expiry(struct discard_expiry *x, struct partition *p)
@@ -404,26 +414,7 @@ static bool ends_in_gap(struct plog *log)
 	return last.n == 0;
 }
 
-static enum err cut_as_ordered(struct discard_cut *c, struct plog *log)
-{
-	enum err e;
-
-	if (c->offset >= c->old_end)
-		return ERR_OK;
-	if (!c->trash || c->offset < 0)
-		return ERR_DENIED;
-	if ((e = trash_try_records(c->trash, log, c->offset, c->old_end)))
-		return e;
-	if (c->offset <= c->old_start)
-		return partition_restart(c->truncation, log, c->offset);
-	e = partition_truncate(c->truncation, log, c->offset);
-	if (e || plog_end(log) != c->offset || !ends_in_gap(log))
-		return e;
-	e = partition_truncate(c->truncation, log, c->offset - 1);
-	return e ? e : truncation_append(c->truncation, log, &c->batch);
-}
-
-/* A truncation removes whole batches, and a leader's may have other boundaries. */
+/* A truncation removes whole batches, and a leader's or a source's may have other boundaries. */
 static int64_t find_batch_start(struct plog *log, int64_t offset)
 {
 	struct plog_read first;
@@ -432,6 +423,25 @@ static int64_t find_batch_start(struct plog *log, int64_t offset)
 		return offset;
 	file_put(first.file);
 	return first.n > 0 ? i64_min(offset, first.first_offset) : offset;
+}
+
+static enum err cut_as_ordered(struct discard_cut *c, struct plog *log)
+{
+	enum err e;
+
+	if (c->offset >= c->old_end)
+		return ERR_OK;
+	if (!c->trash || c->offset < 0)
+		return ERR_DENIED;
+	if ((e = trash_try_records(c->trash, log, find_batch_start(log, c->offset), c->old_end)))
+		return e;
+	if (c->offset <= c->old_start)
+		return partition_restart(c->truncation, log, c->offset);
+	e = partition_truncate(c->truncation, log, c->offset);
+	if (e || plog_end(log) != c->offset || !ends_in_gap(log))
+		return e;
+	e = partition_truncate(c->truncation, log, c->offset - 1);
+	return e ? e : truncation_append(c->truncation, log, &c->batch);
 }
 
 enum err discard_run_cut(struct discard_cut *c, struct plog *log)

@@ -85,6 +85,8 @@ struct discarding {               /* the jobs of discard.h; zeroed at first */
 	bool is_retaining, is_retention_due; /* tasks/retention.c */
 	bool awaits_restart;                 /* at the end of its remote log (tier/local_log.h) */
 	int64_t leader_start; /* the log start rises to it when the remote log allows; 0: none */
+	/* A mirror's copy: the last recovery that it has seen, and its remote log's end then. */
+	int64_t recovery_offset, recovered_remote_end;
 };
 
 struct rebuilding { /* of the producers; owned by partition_rebuild.c */
