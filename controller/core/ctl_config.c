@@ -449,13 +449,14 @@ static struct kerr_why check_copied_configs(const struct edit *e)
 	return why;
 }
 
-static struct kerr_why check_tiering(const struct edit *e)
+static struct kerr_why check_tiering(const struct edit *e, const struct topic_conf *was)
 {
 	struct topic_conf conf;
 
 	if (e->topic == NULL)
 		return (struct kerr_why){ KERR_NONE, NULL };
 	topic_conf_of(&e->r->ctl->options->topic, view(e->r), -1, NULL, &conf);
+	conf.is_compacted &= !was->ignores_compaction;
 	for (int32_t i = 0; i < e->n; i++)
 		if (!str_null(e->v[i].value))
 			topic_conf_set(&conf, e->v[i].name, e->v[i].value);
@@ -477,7 +478,7 @@ static struct kerr_why finish(struct edit *e)
 	topic_conf_of(fixed, view(e->r), -1, e->topic, &was);
 	if ((why = check_effects(e)).code != KERR_NONE ||
 	    (why = check_edit(e, was)).code != KERR_NONE ||
-	    (why = check_tiering(e)).code != KERR_NONE ||
+	    (why = check_tiering(e, &was)).code != KERR_NONE ||
 	    (why = check_required_configs(e)).code != KERR_NONE ||
 	    (why = check_copied_configs(e)).code != KERR_NONE)
 		return why;

@@ -74,7 +74,7 @@ static struct faults find_faults(struct ctl_result *r, const struct topic_conf *
 
 	if (!c->remote_storage)
 		return f;
-	if (c->is_compacted || c->ignores_compaction)
+	if (c->is_compacted)
 		f.v[0] = "A compacted topic cannot be tiered: remote.storage.enable=true needs "
 			 "cleanup.policy=delete.";
 	f.v[1] = check_limits(r, "ms", time, c->remote_copy_disabled);
@@ -104,6 +104,9 @@ struct kerr_why check_tier_configs(struct ctl_result *r, const struct image_topi
 	if (t && !to->is_compacted &&
 	    restore_is_running(image_topic_config(t, STR(RESTORE_CONFIG))))
 		return fine;
+	/* A mirror gives its tiered copy the policy of the source. */
+	if (was.ignores_compaction && !str_null(image_topic_config(t, STR("cleanup.policy"))))
+		was.is_compacted = true;
 	before = find_faults(r, &was);
 	for (size_t i = 0; i < ARRAY_LEN(after.v); i++)
 		if (after.v[i] && !before.v[i])

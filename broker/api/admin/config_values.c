@@ -37,9 +37,10 @@ int config_topic_levels(struct req *q, const struct image_topic *t, const struct
 		add(v, &n, alias, image_topic_default(t, name), CONFIG_DEFAULT);
 	else
 		add(v, &n, alias, str_of(row->def ? row->def : ""), CONFIG_DEFAULT);
-	if (v[0].source != CONFIG_OF_TOPIC)
-		n = add_lenient(q, row, v, n);
-	/* A tool that copies the topic must not compact records that are kept here. */
+	if (v[0].source == CONFIG_OF_TOPIC)
+		return n;
+	n = add_lenient(q, row, v, n);
+	/* A tool that copies a tiered topic must not apply a default that is ignored here. */
 	if (t && str_eq(name, STR("cleanup.policy")) && remote_logs_have_open(q->image, t->id))
 		v[0].value = topic_conf_drop_compaction(v[0].value);
 	return n;
