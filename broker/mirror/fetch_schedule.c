@@ -3,10 +3,10 @@
  * A change of the log may fail the partition, which then leaves: mp->partition is NULL. */
 #include <stdio.h>
 
-#include "broker/log/lookup.h"
 #include "broker/mirror/fetch_priv.h"
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/serve/append_mirrored.h"
+#include "broker/shard/tier/remote_lookup.h"
 #include "common/base/log.h"
 
 #define BACKOFF_MIN_MS 2
@@ -21,9 +21,7 @@
 
 static enum err read_header(void *arg, int64_t offset, struct batch *b)
 {
-	struct partition *p = arg;
-
-	return plog_read_header(p->log, offset, b);
+	return remote_lookup_read_header(arg, offset, b);
 }
 
 struct copy_view fetch_make_view(struct mirror_partition *mp)
@@ -31,15 +29,17 @@ struct copy_view fetch_make_view(struct mirror_partition *mp)
 	struct partition *p = mp->partition;
 	const struct image_mirroring *m = &p->mirroring;
 	int64_t start = partition_get_start(p), end = mirrored_get_position(p);
+	bool is_source_compacted = p->conf.is_compacted || p->conf.ignores_compaction;
 
 	return (struct copy_view){
-		.start = plog_start(p->log),
-		.n_remote = i64_max(plog_start(p->log) - start, 0),
+		.start = i64_min(start, plog_start(p->log)),
+		.local_start = plog_start(p->log),
+		.n_missing = partition_count_missing(p),
 		.end = end,
 		.high_watermark = p->replica.high_watermark,
 		.compacted_to = p->compacted_to,
 		.epochs = &p->epochs,
-		.delete_retention_ms = p->conf.is_compacted ? p->conf.delete_retention_ms : -1,
+		.delete_retention_ms = is_source_compacted ? p->conf.delete_retention_ms : -1,
 		.gap_end = m->gap_end,
 		.is_new = end == 0 || (start == end && m->has_truncation &&
 				       m->truncate_offset == end && m->gap_end <= end),

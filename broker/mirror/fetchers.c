@@ -8,6 +8,7 @@
 
 #include "broker/mirror/bandwidth.h"
 #include "broker/mirror/fetch_priv.h"
+#include "broker/shard/partition/remote_range.h"
 #include "broker/mirror/manager.h"
 #include "broker/mirror/monitor.h"
 
@@ -215,7 +216,7 @@ static void lead_partition(struct mirror_hooks *hooks, struct partition *p)
 	mp->generation = role->generation;
 	mp->is_copy = p->mirroring.is_copy;
 	/* A new config, or a promotion that begins, does not interrupt the fetching. */
-	if (mp->place == PLACE_FETCHING && !fetch_is_idle(mp)) {
+	if (mp->place == PLACE_FETCHING && !fetch_is_idle(mp) && partition_count_missing(p) == 0) {
 		link_note_position(mp);
 		return;
 	}

@@ -336,6 +336,10 @@ enum copier_action copier_start(struct copier *c, const struct copy_view *v)
 {
 	if (c->phase == COPIER_STOPPED)
 		return COPIER_STOP;
+	if (v->n_missing > 0) {
+		c->diverged_at = v->local_start - v->n_missing;
+		return stop_copying(c, MIRROR_PARTITION_DIVERGED);
+	}
 	if (c->phase == COPIER_LOADING) {
 		c->equal_end = i64_max(c->equal_end, v->start);
 		return continue_search(c, v);

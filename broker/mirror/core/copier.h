@@ -16,13 +16,14 @@
 /* For so long, a leader epoch that went back counts as a broker's stale metadata. */
 #define COPIER_STALE_METADATA_MS 15000
 
-/* The local log and the clocks, as they are now. */
+/* The copy, in both tiers, and the clocks, as they are now. */
 struct copy_view {
 	int64_t start, high_watermark;
-	int64_t n_remote;     /* offsets below `start` that only the object store has */
+	int64_t local_start;  /* earlier records are only in the object store */
+	int64_t n_missing;    /* offsets before local_start that neither tier has */
 	int64_t end;          /* where the log continues; after a skip, beyond its last batch */
 	int64_t compacted_to; /* here */
-	const struct epoch_cache *epochs;
+	const struct epoch_cache *epochs; /* from local_start on */
 	int64_t delete_retention_ms; /* -1: the topic is not compacted */
 	int64_t gap_end;             /* records below it may be missing; or MIRROR_NO_GAP */
 	bool is_new;                 /* nothing was copied yet, or an operator emptied the log */

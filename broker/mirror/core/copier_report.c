@@ -126,19 +126,33 @@ static void explain_invalid(const struct copier *c, const struct copy_view *v, c
 			detail);
 }
 
+/* The trash keeps only local records. */
+static void explain_divergence(const struct copier *c, const struct copy_view *v,
+			       const char *mirror, char *out, size_t cap)
+{
+	int64_t from = i64_max(c->diverged_at, v->start);
+
+	if (v->n_missing > 0)
+		(void)snprintf(out, cap,
+			       "the copy lacks offsets %" PRId64 " to %" PRId64 " between its "
+			       "tiers: weir mirror resume %s moves its later records to the trash, "
+			       "and copies again all that the source still has",
+			       from, v->local_start - 1, mirror);
+	else
+		(void)snprintf(out, cap,
+			       "the source no longer has the records that the copy has from offset "
+			       "%" PRId64 " on, after an unclean election, a restore or a "
+			       "recreated topic: weir mirror resume %s %s and follows the source, "
+			       "weir mirror failover keeps them",
+			       from, mirror,
+			       from < v->local_start ? "deletes them" : "moves them to the trash");
+}
+
 void copier_explain(const struct copier *c, const struct copy_view *v, const char *mirror,
 		    const char *detail, char *out, size_t cap)
 {
 	switch (c->verdict) {
-	case MIRROR_PARTITION_DIVERGED:
-		(void)snprintf(out, cap,
-			       "the source no longer has the records that the copy has from offset "
-			       "%" PRId64
-			       " on, after an unclean election, a restore or a recreated "
-			       "topic: weir mirror resume %s moves them to the trash and follows "
-			       "the source, weir mirror failover keeps them",
-			       i64_max(c->diverged_at, v->start - v->n_remote), mirror);
-		break;
+	case MIRROR_PARTITION_DIVERGED: explain_divergence(c, v, mirror, out, cap); break;
 	case MIRROR_PARTITION_GAP:
 		(void)snprintf(out, cap,
 			       "the source deleted offsets %" PRId64 " to %" PRId64 " before they "
@@ -150,8 +164,10 @@ void copier_explain(const struct copier *c, const struct copy_view *v, const cha
 			out, cap,
 			"the copy was behind for longer than delete.retention.ms and the "
 			"source has compacted its log, so deleted keys may remain here: weir "
-			"mirror resume %s moves the copy to the trash and copies it again",
-			mirror);
+			"mirror resume %s %s and copies it again",
+			mirror,
+			v->start < v->local_start ? "deletes the copy"
+						  : "moves the copy to the trash");
 		break;
 	case MIRROR_PARTITION_INVALID: explain_invalid(c, v, detail, out, cap); break;
 	case MIRROR_PARTITION_COPYING:

@@ -15,6 +15,14 @@ const struct remote_log *partition_get_remote(const struct partition *p)
 	return remote && remote->is_open ? remote : NULL;
 }
 
+int64_t partition_count_missing(const struct partition *p)
+{
+	const struct remote_log *remote = partition_get_remote(p);
+
+	return remote && remote->n_segments > 0 ? i64_max(p->replica.log_start - remote->end, 0)
+						: 0;
+}
+
 int64_t partition_get_start(const struct partition *p)
 {
 	const struct remote_log *remote = partition_get_remote(p);

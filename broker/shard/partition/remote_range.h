@@ -10,3 +10,4 @@ struct partition;
 /* NULL unless it is open.  It lasts until the shard adopts another image. */
 const struct remote_log *partition_get_remote(const struct partition *);
 int64_t partition_get_start(const struct partition *);
+int64_t partition_count_missing(const struct partition *); /* offsets between the tiers */

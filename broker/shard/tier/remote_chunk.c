@@ -189,6 +189,24 @@ enum err remote_chunk_read(const struct remote_chunk *c, struct read_range r, in
 	return ERR_OK;
 }
 
+enum err remote_chunk_read_header(const struct remote_chunk *c, int64_t offset, int64_t end,
+				  struct batch *out)
+{
+	struct log_walk walk;
+	enum err e;
+
+	start_walk(c, find_mark(c, offset, INT64_MAX)->at, &walk);
+	while (log_walk_next(&walk) == LOG_WALK_BATCH) {
+		if (walk.next_offset <= offset)
+			continue;
+		*out = walk.batch;
+		out->at = NULL;
+		return walk.next_offset > end ? ERR_NOT_FOUND : ERR_OK;
+	}
+	e = get_walk_error(&walk);
+	return e ? e : ERR_NOT_FOUND;
+}
+
 enum err remote_chunk_find_time(const struct remote_chunk *c, int64_t timestamp_ms, int64_t from,
 				int64_t end, struct plog_time *out)
 {

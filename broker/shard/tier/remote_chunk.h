@@ -28,6 +28,9 @@ struct read_range { /* as for plog_read */
 /* As plog_read_records.  ERR_NOT_FOUND: the reader continues at `end`. */
 must_check enum err remote_chunk_read(const struct remote_chunk *, struct read_range, int64_t end,
 				      struct plog_read *);
+/* As plog_read_header. */
+must_check enum err remote_chunk_read_header(const struct remote_chunk *, int64_t offset,
+					     int64_t end, struct batch *);
 /* Leaves the result, whose offset must be -1, alone if no record in [from, end) is that young. */
 must_check enum err remote_chunk_find_time(const struct remote_chunk *, int64_t timestamp_ms,
 					   int64_t from, int64_t end, struct plog_time *);

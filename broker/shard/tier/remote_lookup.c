@@ -11,6 +11,33 @@ static const struct remote_log *get_needed_remote(const struct partition *p)
 	return partition_get_start(p) < p->replica.log_start ? partition_get_remote(p) : NULL;
 }
 
+enum err remote_lookup_read_header(const struct partition *p, int64_t offset, struct batch *out)
+{
+	const struct remote_log *remote = get_needed_remote(p);
+
+	while (remote && offset < p->replica.log_start) {
+		const struct tier_chunk *part;
+		struct remote_segment segment;
+		struct remote_index *index;
+		struct remote_chunk *chunk;
+		enum err e;
+
+		if (offset >= remote->end)
+			return ERR_IO;
+		segment = remote_log_get_segment(remote, remote_log_find_offset(remote, offset));
+		if ((e = remote_cache_get_index(p, &segment, REMOTE_NOW, &index)))
+			return e;
+		part = &index->chunks[remote_index_find_chunk(index, offset)];
+		if ((e = remote_cache_get_chunk(p, segment.id, part, REMOTE_NOW, &chunk)))
+			return e;
+		e = remote_chunk_read_header(chunk, offset, segment.end, out);
+		if (e != ERR_NOT_FOUND)
+			return e ? remote_cache_reject_chunk(chunk, e) : ERR_OK;
+		offset = i64_min(i64_min(part->end, segment.end), p->replica.log_start);
+	}
+	return plog_read_header(p->log, offset, out);
+}
+
 /* ---- time ------------------------------------------------------------------------------------ */
 
 static enum err search_segment(const struct partition *p, const struct remote_segment *segment,

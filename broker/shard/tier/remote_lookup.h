@@ -1,10 +1,14 @@
-/* remote_lookup.h - finds offsets by time and by leader epoch for clients, in both tiers.
+/* remote_lookup.h - finds batches by offset, time and leader epoch, in both tiers.
  *
  * The functions also serve partitions without a remote log.  Errors are as in remote_read.h. */
 #pragma once
 #include "broker/core/partition/epoch_cache.h"
 #include "broker/log/log.h"
 #include "broker/shard/partition/remote_range.h"
+
+/* As plog_read_header. */
+must_check enum err remote_lookup_read_header(const struct partition *, int64_t offset,
+					      struct batch *);
 
 /* Zeroed at first, and kept for the retries after ERR_PENDING: a small cache may not hold all that
  * a search passes. */

@@ -3,6 +3,7 @@
 
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/remote_range.h"
 #include "broker/shard/tasks/pass.h"
 #include "common/base/words.h"
 #include "common/meta/remote_log.h"
@@ -101,7 +102,7 @@ static void visit_partition(struct partition *p, void *arg)
 	}
 	if (p->conf.ignores_compaction)
 		note_suspect(s, NOT_COMPACTED, p, r);
-	if (r && r->n_segments > 0 && p->replica.log_start > r->end)
+	if (partition_count_missing(p) > 0)
 		note_suspect(s, GAP, p, r);
 	else if (p->conf.remote_storage && !p->conf.remote_copy_disabled &&
 		 (t = image_topic_by_id(p->shard->image, p->topic_id)) &&
@@ -210,7 +211,7 @@ static struct str describe_trouble(const struct tier_survey *s, enum trouble tro
 			"uploads wait: move the leader to a replica that has them; if "
 			"none does, save what the store has with `weir tier restore TOPIC "
 			"--unowned --as NAME`, "
-			"then `weir topics trim` below %lld",
+			"then `weir topics trim` below %lld, or resume a copy's mirror",
 			(long long)p->remote_end, (long long)p->local_start - 1,
 			(long long)p->local_start);
 	if (trouble == COMPACTED)
@@ -219,7 +220,7 @@ static struct str describe_trouble(const struct tier_survey *s, enum trouble tro
 	if (trouble == NOT_COMPACTED)
 		return STR("is tiered, so it ignores the compaction in its cleanup.policy, and "
 			   "without `delete` no record expires: set cleanup.policy=delete on the "
-			   "topic");
+			   "topic (on a mirror's copy: after the switch)");
 	if (trouble == NOT_OPEN)
 		return arena_printf(mem, "is not being tiered: %s%s",
 				    explain_not_open(s->broker, mem), disks);
