@@ -1,8 +1,14 @@
 #!/usr/bin/python3
 """Mirrors whose source or copy is tiered."""
+import os
+import shutil
+from pathlib import Path
+
 from lib import mirror
-from lib.cluster import Cluster, expect_eq, main, test, wait_for
+from lib.clients import producer, send_ok
+from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.tier import EARLIEST, TINY, Tiered, get_offset, make_value, read_records, write_records
+from tier_replicas import elect_uncleanly, wait_files_from
 
 UNSAFE = 6  # exit code
 
@@ -41,6 +47,8 @@ def an_ignored_default_of_compaction_reaches_no_copy_and_no_new_partition():
         source.wait_uploaded("t", 50)
         source.weir("configs", "set", "brokers/", "log.cleanup.policy=compact")
         source.weir("configs", "set", "topics/t", "local.retention.bytes=2")
+        done = source.weir("configs", "set", "topics/t", "cleanup.policy=compact,delete", "--yes", check=False)
+        expect("cannot be tiered" in done.stderr, done)
         source.weir("topics", "alter", "t", "--partitions", "2")
         write_records(source, "t", [0], partition=1)
         source.wait_uploaded("t", 1, partition=1)
@@ -95,6 +103,142 @@ def a_reversal_truncates_the_remote_log_only_with_consent():
         mirror.run(copy, "reverse", "m", "--yes", "--accept-loss")
         source.wait_uploaded("t", 200)
         expect_offsets(source, range(200))
+
+
+def get_segment(c):
+    return max(Path(c.log_dir(1, "t")).glob("*.log"))
+
+
+def lose_tail(c, size):
+    c.kill(1)
+    os.truncate(get_segment(c), size)
+    c.restart(1)
+    elect_uncleanly(c, "t", 1)
+
+
+def begin_transaction(c):
+    """It has offset 50 of 100."""
+    write_records(c, "t", range(50))
+    p = producer(c, transactional_id="x", transaction_timeout_ms=600000)
+    p.init_transactions(30)
+    p.begin_transaction()
+    send_ok(p, "t", make_value(50))
+    write_records(c, "t", range(51, 100))
+    return p
+
+
+@test
+def a_reversal_replaces_the_outcome_of_an_uploaded_transaction():
+    with Tiered(1) as source, Cluster(1, mirror.CONF) as copy:
+        source.create_tiered("t", local_retention_ms=1)
+        p = begin_transaction(source)
+        mirror.create(copy, source)
+        mirror.wait_caught_up(copy, source, "t")
+        mirror.failover(copy)    # aborts it
+        p.commit_transaction(60)
+        source.wait_only_remote("t", 101)
+        write_records(copy, "t", range(101, 150))
+        mirror.run(copy, "reverse", "m", "--yes", "--accept-loss")
+        source.wait_uploaded("t", 150)
+        expect_offsets(source, set(range(150)) - {50, 100})
+
+
+@test
+def a_resume_replaces_the_outcome_of_an_uploaded_transaction():
+    with Cluster(1, mirror.CONF) as source, Tiered(1) as copy:
+        source.create("t", rf=1, flush_messages=1)
+        start_tiered_copy(copy, source)
+        p = begin_transaction(source)
+        source.kill(1)
+        directory, backup = f"{source.nodes[1]['dir']}/data", f"{source.dir}/backup"
+        shutil.copytree(directory, backup)
+        source.restart(1)
+        p.commit_transaction(60)
+        write_records(source, "t", [-1] * 50)
+        copy.wait_only_remote("t", 51)
+        source.kill(1)
+        shutil.rmtree(directory)
+        os.rename(backup, directory)
+        source.restart(1)
+        write_records(source, "t", range(100, 200))
+        mirror.wait_partition_state(copy, "t", "diverged")
+        mirror.run(copy, "resume", "m", "--yes", "--accept-loss")    # while the transaction is open
+        producer(source, transactional_id="x").init_transactions(60)    # aborts it
+        copy.wait_uploaded("t", 201)
+        expect_offsets(copy, set(range(200)) - {50})
+
+
+def diverge_in_the_store(source, copy):
+    """The source loses offsets 100 to 199 and writes others.  Only the stopped copy has those below 50."""
+    source.create("t", rf=1, flush_messages=1)
+    start_tiered_copy(copy, source, "--follow-deletions=false")
+    write_records(source, "t", range(100))
+    size = get_segment(source).stat().st_size
+    for end in (150, 200):    # one fetch goes into one segment
+        write_records(source, "t", [-1] * 50)
+        copy.wait_uploaded("t", end)
+    wait_files_from(copy, [1], "t", 120)
+    copy.kill(1)
+    lose_tail(source, size)
+    write_records(source, "t", range(100, 250))
+    source.weir("topics", "trim", "t", "--before", "50", "--yes")
+
+
+def expect_exact_repair(source, copy):
+    reason = mirror.wait_partition_state(copy, "t", "diverged")["reason"]
+    expect("from offset 100 on" in reason and "trash" not in reason, reason)
+    plan = copy.weir("mirror", "resume", "m", "--yes", "--accept-loss").stdout
+    expect("trash" not in plan, plan)
+    mirror.wait_caught_up(copy, source, "t")
+    expect_offsets(copy, range(250))
+
+
+@test
+def a_divergence_in_the_store_is_found_exactly():
+    with Cluster(1, mirror.CONF) as source, Tiered(1) as copy:
+        diverge_in_the_store(source, copy)
+        copy.restart(1)
+        expect_exact_repair(source, copy)
+
+
+@test
+def a_copy_without_local_records_is_compared():
+    with Cluster(1, mirror.CONF) as source, Tiered(1) as copy:
+        diverge_in_the_store(source, copy)
+        shutil.rmtree(copy.log_dir(1, "t"))
+        with copy.store_outage():
+            copy.restart(1)
+            elect_uncleanly(copy, "t", 1)
+            wait_for(lambda: "cannot be read" in str(mirror.describe_topic(copy, "t")), 30, "the copy to wait for its store")
+        expect_exact_repair(source, copy)
+
+
+@test
+def a_tiered_copy_of_a_compacted_source_misses_no_tombstone():
+    with Cluster(1, mirror.CONF) as source, Tiered(1) as copy:
+        source.create("t", rf=1)
+        start_tiered_copy(copy, source)
+        p = producer(source)
+        send_ok(p, "t", b"old", key=b"gone")
+        copy.wait_uploaded("t", 1)
+        source.weir("configs", "set", "topics/t", "cleanup.policy=compact", "delete.retention.ms=3000", "--yes")
+        wait_for(lambda: "compact" in copy.weir("configs", "get", "topics/t", "cleanup.policy").stdout, 30, "the policy")
+        copy.weir("configs", "set", "topics/t", "local.retention.bytes=2")
+        mirror.run(copy, "pause", "m")
+        mirror.wait_partition_state(copy, "t", "idle")
+        send_ok(p, "t", None, key=b"gone")
+
+        def is_tombstone_gone():
+            send_ok(p, "t", b"new", key=b"kept")
+            source.weir("topics", "compact", "t")
+            return len(read_records(source, "t")) == 1
+        wait_for(is_tombstone_gone, 60, "compaction")
+        mirror.run(copy, "resume", "m")
+        mirror.wait_partition_state(copy, "t", "stale")
+        mirror.run(copy, "resume", "m", "--yes", "--accept-loss")
+        mirror.wait_caught_up(copy, source, "t")
+        expect_eq(read_records(copy, "t"), read_records(source, "t"), "the copy")
+        mirror.run(copy, "verify", "m")
 
 
 if __name__ == "__main__":

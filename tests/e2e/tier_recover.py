@@ -191,4 +191,27 @@ def a_forgotten_switch_off_keeps_a_mirrors_local_records_in_the_trash():
         forget_a_switch_off(c, source)
 
 
+@test
+def a_copy_with_forgotten_uploads_stops_and_is_copied_again():
+    with Cluster(1, mirror.CONF) as source, Tiered(1) as c:
+        source.create("t", rf=1)
+        start_tiered_copy(c, source)
+        write_records(source, "t", range(50))
+        c.wait_uploaded("t", 50)
+        saved = save_metadata(c)
+        for end in (100, 150):
+            write_records(source, "t", range(end - 50, end))
+            c.wait_uploaded("t", end)
+        c.wait_only_remote("t", 80)
+        recover_with_loss(c, saved)
+        c.weir("mirror", "alter", "m", "--source-config", "/dev/null")
+        c.weir("mirror", "resume", "m")
+        reason = mirror.wait_partition_state(c, "t", "diverged")["reason"]
+        expect("lacks offsets 50 to" in reason, reason)
+        is_refused(c, "lacks offsets 50 to", "mirror", "promote", "m", "--wait", "5s")
+        c.weir("mirror", "resume", "m", "--yes")
+        mirror.promote(c)
+        expect_records(c, "t", 150)
+
+
 main()

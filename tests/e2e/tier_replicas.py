@@ -325,4 +325,5 @@ def a_follower_that_cannot_compare_uses_the_trash():
         expect_in_trash(c, "t")
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -212,19 +212,30 @@ bool cluster_probe_find_epoch_end(struct cluster_probe *p, const struct probed_p
 	return true;
 }
 
-bool cluster_probe_fetch(struct cluster_probe *p, const struct probed_partition *of, int64_t offset,
-			 int32_t max_bytes, struct records *records)
+bool cluster_probe_send_fetch(struct cluster_probe *p, const struct probed_partition *of,
+			      int64_t offset, struct fetch_limits limits,
+			      struct fetch_response_partition *found)
 {
 	struct partition_query query = { of->topic, of->number, offset, .leader_epoch = -1 };
-	struct fetch_limits limits = { .partition_bytes = max_bytes };
 	struct fetch_response out;
 
 	if (!cluster_probe_request(p, cluster_find_leader(p->cli, of->topic, of->number),
 				   requests_build_fetch(&p->cli->mem, &query, 1, limits, &out)) ||
-	    out.n_responses != 1 || out.responses[0].n_partitions != 1 ||
-	    out.responses[0].partitions[0].error_code)
+	    out.n_responses != 1 || out.responses[0].n_partitions != 1)
 		return false;
-	*records = out.responses[0].partitions[0].records;
+	*found = out.responses[0].partitions[0];
+	return true;
+}
+
+bool cluster_probe_fetch(struct cluster_probe *p, const struct probed_partition *of, int64_t offset,
+			 int32_t max_bytes, struct records *records)
+{
+	struct fetch_limits limits = { .partition_bytes = max_bytes };
+	struct fetch_response_partition found;
+
+	if (!cluster_probe_send_fetch(p, of, offset, limits, &found) || found.error_code)
+		return false;
+	*records = found.records;
 	return true;
 }
 

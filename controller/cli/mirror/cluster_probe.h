@@ -52,6 +52,10 @@ must_check bool cluster_probe_find_epoch_end(struct cluster_probe *,
 /* Batches from `offset` on, uncommitted ones too.  The last one may be incomplete. */
 must_check bool cluster_probe_fetch(struct cluster_probe *, const struct probed_partition *,
 				    int64_t offset, int32_t max_bytes, struct records *);
+/* The partition's error code is left to the caller. */
+must_check bool cluster_probe_send_fetch(struct cluster_probe *, const struct probed_partition *,
+					 int64_t offset, struct fetch_limits,
+					 struct fetch_response_partition *);
 
 struct probed_group {
 	struct list_groups_response_group listed;

@@ -90,7 +90,8 @@ const struct cmd mirror_commands[] = {
 	{ "mirror resume", "NAME [TOPIC...]", 1, CLI_ARGS_MAX,
 	  "continue after a pause, or after partitions have stopped",
 	  "It also cancels a promotion in progress. For stopped partitions it shows the records\n"
-	  "that will move to the trash or stay missing, and needs confirmation.",
+	  "that will move to the trash or stay missing, and needs confirmation.\n"
+	  "It contacts the source only for a tiered copy that has diverged.",
 	  "weir mirror resume old\nweir mirror resume old orders --dry-run",
 	  .json = "MirrorResumeList[partition:str state:str from:int? to:int? records:int? "
 		  "effect:str]",
@@ -98,6 +99,7 @@ const struct cmd mirror_commands[] = {
 	  .flags = { { "keep-stale", 0, NULL,
 		       "keep a copy that may have missed tombstones, instead of copying it again" },
 		     { "accept-loss", 0, NULL, "also truncate records in the object store" },
+		     SOURCE_CLUSTER_FLAGS,
 		     FLAG_DRY_RUN,
 		     FLAG_YES } },
 	{ "mirror verify", "NAME [TOPIC...]", 1, CLI_ARGS_MAX,

@@ -4,6 +4,8 @@
 #include "controller/cli/mirror/cmd_mirror.h"
 #include "controller/cli/mirror/mirror_request.h"
 #include "controller/cli/mirror/mirror_state.h"
+#include "controller/cli/mirror/remote_cut.h"
+#include "controller/cli/mirror/source_cluster.h"
 #include "controller/cli/mirror/trash_promise.h"
 
 #include <stdio.h>
@@ -120,7 +122,10 @@ static void add_repair(struct out *o, Weir__MirrorTopicOrder *order, const struc
 	struct repair repair = choose_repair(o->cli, r);
 	Weir__MirrorPartitionOrder *p;
 
-	if (repair.kind == REPAIR_TRUNCATE && trash_promise_add(trash, t->image, r->partition) == 0)
+	if (repair.kind == REPAIR_TRUNCATE &&
+	    (trash_promise_add(trash, t->image, r->partition) == 0 ||
+	     trash_promise_shortens_remote(trash->cluster->view.image, t->image, r->partition,
+					   repair.from)))
 		repair.effect = r->state == MIRROR_PARTITION_STALE ? "deleted, and copied again"
 								   : "deleted";
 	out_str(o, arena_printf(&o->cli->mem, "%s-%d", order->name, r->partition));
@@ -139,6 +144,62 @@ static void add_repair(struct out *o, Weir__MirrorTopicOrder *order, const struc
 				     ? r->log_end
 				     : r->truncate_offset;
 	p->has_truncate_offset = p->truncate_offset >= 0;
+}
+
+struct cluster_pair { /* opened at the first need */
+	struct source_cluster source;
+	struct cluster_probe here, there;
+};
+
+static int open_clusters(const struct mirror_state *m, struct cluster_pair *c)
+{
+	int code;
+
+	if (c->here.cli)
+		return CLI_OK;
+	if ((code = source_cluster_open_by_flags(m->cli, m->record, &c->source)))
+		return code;
+	if ((code = cluster_probe_open(&c->there, &c->source.cli, m->record->source_cluster_id)) ||
+	    (code = cluster_probe_open(&c->here, m->cli, NULL)))
+		return cli_fail(m->cli, (enum cli_exit)code, "compare the logs: %s",
+				c->here.cli ? c->here.problem : c->there.problem);
+	return CLI_OK;
+}
+
+static int lower_truncation(const struct mirror_state *m, struct cluster_pair *c,
+			    struct mirrored_topic *t, int32_t p)
+{
+	const struct remote_log *remote = remote_log_find(m->view.image, t->image->id, p);
+	const mirror_report *r = t->reports[p];
+	mirror_report *lowered;
+	int code;
+
+	if (!r || r->state != MIRROR_PARTITION_DIVERGED ||
+	    !remote_cut_keeps_objects(remote, r->truncate_offset))
+		return CLI_OK;
+	if ((code = open_clusters(m, c)))
+		return code;
+	t->reports[p] = lowered = memcpy(arena_must(&m->cli->mem, sizeof(*r)), r, sizeof(*r));
+	if (remote_cut_lower_offset(&c->here, &c->there, t->image->name, remote,
+				    &lowered->truncate_offset))
+		return CLI_OK;
+	return cli_fail(
+		m->cli, CLI_UNREACHABLE,
+		"compare the transactions of %s-%d: it cannot be read here or at the source; "
+		"check the right to READ it, and the health of both clusters",
+		t->name, p);
+}
+
+static int lower_truncations(struct mirror_state *m)
+{
+	struct cluster_pair clusters = { 0 };
+	int code = CLI_OK;
+
+	for (struct mirrored_topic *t = m->topics; t < m->topics + m->n_topics; t++)
+		for (int32_t p = 0; !code && p < t->image->n_partitions; p++)
+			code = lower_truncation(m, &clusters, t, p);
+	source_cluster_close(&clusters.source);
+	return code;
 }
 
 /* Prints the stopped partitions, and returns the number of those that no order can help. */
@@ -249,7 +310,9 @@ static int resume_mirror(struct mirror_state *m)
 	int code;
 
 	mirror_state_read_reports(m);
-	if ((code = mirror_send_orders(cli, mirror_orders_from_args(cli, ORDER(RESUME)), "resume")))
+	if ((code = mirror_send_orders(cli, mirror_orders_from_args(cli, ORDER(RESUME)),
+				       "resume")) ||
+	    (code = lower_truncations(m)))
 		return code;
 	n_left = plan_repairs(m, orders);
 	if ((code = send_repairs(m, orders)))

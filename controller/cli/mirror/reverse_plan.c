@@ -2,6 +2,7 @@
 #include "controller/cli/mirror/reverse_plan.h"
 
 #include "controller/cli/base/out.h"
+#include "controller/cli/mirror/remote_cut.h"
 #include "controller/cli/mirror/trash_promise.h"
 
 #include <inttypes.h>
@@ -152,6 +153,7 @@ static bool compare_partition(const struct reverse_plan *plan, struct reversed_t
 {
 	const struct image_partition *ours = image_partition(t->here->image, p);
 	const struct image_partition *theirs = image_partition(t->there, p);
+	const struct remote_log *remote = remote_log_find(plan->there->view.image, t->there->id, p);
 	struct reversed_partition *to = &t->partitions[p];
 	int64_t copied_end = ours->mirroring.copied_end, own_start, start;
 	/* A promotion has compared the logs.  A failover has not, and its abort markers lie below
@@ -182,6 +184,10 @@ static bool compare_partition(const struct reverse_plan *plan, struct reversed_t
 	if (to->is_unverified || to->common_end <= start ||
 	    view_topic_conf(&plan->there->view, t->there).is_compacted)
 		to->common_end = 0;
+	if (remote_cut_keeps_objects(remote, to->common_end) &&
+	    !remote_cut_lower_offset(&there->probe, &here->probe, t->there->name, remote,
+				     &to->common_end))
+		return false;
 	to->set_aside = to->source_end - i64_max(to->common_end, start);
 	return true;
 }
@@ -251,7 +257,8 @@ int reverse_plan_compare_logs(struct reverse_plan *plan)
 			return check_remote_logs(plan);
 		if (cli_now_ms() >= deadline_ms)
 			return cli_fail(plan->cli, CLI_UNREACHABLE,
-					"compare the logs of %s: one of its two leaders does not "
+					"compare the logs of %s: one of its two leaders or object "
+					"stores does not "
 					"respond; see weir cluster health at both clusters",
 					silent);
 	}
@@ -298,12 +305,16 @@ void reverse_plan_print(const struct reverse_plan *plan)
 		{ "SET ASIDE", "set_aside", OUT_RIGHT },
 	};
 	struct trash_promise trash = trash_promise_begin(plan->there);
+	bool has_remote = false;
 	struct out o;
 
 	for (const struct reversed_topic *t = plan->topics; t < plan->topics + plan->n_topics; t++)
-		for (int32_t p = 0; t->partitions && p < t->there->n_partitions; p++)
+		for (int32_t p = 0; t->partitions && p < t->there->n_partitions; p++) {
 			if (t->partitions[p].set_aside > 0)
 				(void)trash_promise_add(&trash, t->there, p);
+			has_remote |= trash_promise_shortens_remote(
+				plan->there->view.image, t->there, p, t->partitions[p].common_end);
+		}
 	out_begin(&o, plan->cli, "MirrorReverseList", columns, ARRAY_LEN(columns));
 	for (int i = 0; i < plan->n_topics; i++)
 		add_topic_rows(&o, &plan->topics[i]);
@@ -311,7 +322,8 @@ void reverse_plan_print(const struct reverse_plan *plan)
 	if (plan->set_aside > 0 && out_is_for_people(plan->cli))
 		printf("Set aside: %" PRId64 " offsets of the source%s. A "
 		       "compacted partition that differs is copied anew.\n",
-		       plan->set_aside, trash.keep_ms > 0 ? ", which go to its trash" : "");
+		       plan->set_aside,
+		       trash.keep_ms > 0 && !has_remote ? ", which go to its trash" : "");
 	fflush(stdout);
 	for (int i = 0; i < plan->n_topics; i++)
 		warn_of_unverified(&plan->topics[i]);

@@ -109,13 +109,21 @@ void trash_promise_warn(const struct trash_promise *p, const char *cluster_name)
 			cluster_name, p->keep_ms);
 }
 
+bool trash_promise_shortens_remote(const struct image *image, const struct image_topic *t,
+				   int32_t partition, int64_t offset)
+{
+	const struct remote_log *remote = remote_log_find(image, t->id, partition);
+
+	return remote && remote->n_segments > 0 && offset < remote->end;
+}
+
 int trash_promise_check_remote(struct cli *cli, const struct image *image,
 			       const struct image_topic *t, int32_t partition, int64_t offset)
 {
 	const struct remote_log *remote = remote_log_find(image, t->id, partition);
 	struct str loss;
 
-	if (!remote || remote->n_segments == 0 || offset >= remote->end)
+	if (!trash_promise_shortens_remote(image, t, partition, offset))
 		return CLI_OK;
 	loss = arena_printf(&cli->mem,
 			    "%s-%d: the truncation removes offsets %" PRId64 " to %" PRId64
