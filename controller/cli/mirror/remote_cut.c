@@ -6,9 +6,10 @@
 #define FETCH_WAIT_MS 500
 #define RETRY_MS 100
 
+/* Local records count too: they may be uploaded before the order arrives. */
 bool remote_cut_keeps_objects(const struct remote_log *remote, int64_t offset)
 {
-	return remote && remote->n_segments > 0 && offset > remote->start;
+	return remote && remote->is_open && offset > remote->start;
 }
 
 /* Fetches the batch before `end`, for its aborted transactions.  The response may also say that
@@ -58,7 +59,7 @@ bool remote_cut_lower_offset(struct cluster_probe *truncated, struct cluster_pro
 			     struct str topic, const struct remote_log *remote, int64_t *offset)
 {
 	struct probed_partition of = { .topic = topic, .number = remote->partition };
-	int64_t end = i64_min(*offset, remote->end);
+	int64_t end = *offset;
 
 	while (end > remote->start) {
 		struct fetch_response_partition ours, theirs;
@@ -69,10 +70,11 @@ bool remote_cut_lower_offset(struct cluster_probe *truncated, struct cluster_pro
 			return false;
 		if (ours.error_code || theirs.error_code)
 			break;
-		first = theirs.records.n > 0 ? i64_min(find_sole_abort(&ours, &theirs, end),
-						       find_sole_abort(&theirs, &ours, end))
-					     : theirs.last_stable_offset;
-		if (first == end)
+		first = ours.records.n > 0 && theirs.records.n > 0
+				? i64_min(find_sole_abort(&ours, &theirs, end),
+					  find_sole_abort(&theirs, &ours, end))
+				: i64_min(ours.last_stable_offset, theirs.last_stable_offset);
+		if (first >= end)
 			break;
 		*offset = end = i64_max(first, 0);
 	}
