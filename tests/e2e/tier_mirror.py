@@ -7,7 +7,9 @@ from pathlib import Path
 from lib import mirror
 from lib.clients import producer, send_ok
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.msg import call
 from lib.tier import EARLIEST, TINY, Tiered, get_offset, make_value, read_records, write_records
+from tier_control import wait_finding
 from tier_replicas import elect_uncleanly, wait_files_from
 
 UNSAFE = 6  # exit code
@@ -103,6 +105,31 @@ def a_reversal_truncates_the_remote_log_only_with_consent():
         mirror.run(copy, "reverse", "m", "--yes", "--accept-loss")
         source.wait_uploaded("t", 200)
         expect_offsets(source, range(200))
+
+
+@test
+def a_switch_warns_of_a_missing_object_and_the_topic_can_be_copied_anew():
+    with Cluster(1, mirror.CONF) as source, Tiered(1) as copy:
+        source.create("t", rf=1)
+        start_tiered_copy(copy, source)
+        for end in (50, 100):
+            write_records(source, "t", range(end - 50, end))
+            copy.wait_uploaded("t", end)
+        copy.wait_only_remote("t")
+        os.unlink(copy.list_objects(".log")[0])
+        call(copy, "Fetch", 4, replica_id=-1, max_wait_ms=2000, min_bytes=1,
+             topics=[{"topic": "t", "partitions": [{"partition": 0, "fetch_offset": 0, "partition_max_bytes": 1}]}])
+        wait_finding(copy, "damaged or missing")
+        for command in ("promote", "failover", "reverse"):
+            done = copy.weir("mirror", command, "m", "--dry-run")
+            expect("damaged or missing" in done.stderr, done)
+        mirror.run(copy, "pause", "m")
+        copy.weir("topics", "delete", "t", "--yes")
+        mirror.run(copy, "alter", "m", "--topics", ".*")
+        mirror.run(copy, "resume", "m")
+        mirror.wait_topic_state(copy, "t", "active")
+        mirror.wait_caught_up(copy, source, "t")
+        expect_offsets(copy, range(100))
 
 
 def get_segment(c):

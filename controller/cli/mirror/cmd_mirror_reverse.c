@@ -370,6 +370,7 @@ static int check_reversal(struct reversal *r)
 
 	mirror_state_read_reports(&r->here);
 	switch_print_cautions(&r->here, &r->shown_cautions);
+	switch_warn_of_store_problems(&r->here);
 	if ((code = switch_check_not_stopped(&r->here)) || (code = open_way_back(r)) ||
 	    (code = send_to_topics(r, r->cli, make_orders(r, ORDER(PROMOTE), true), needs_promotion,
 				   "promote")) ||

@@ -259,6 +259,7 @@ static int switch_topics(struct switch_run *s)
 		return code;
 	mirror_state_read_reports(&s->m);
 	switch_print_cautions(&s->m, &s->shown_cautions);
+	switch_warn_of_store_problems(&s->m);
 	take_topics(s);
 	if (s->is_failover) {
 		open_transactions_collect(&s->transactions, &s->m);

@@ -4,6 +4,7 @@
 #include "common/base/crc32c.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/mirror/switch_denials.h"
+#include "controller/cli/model/tiered.h"
 
 #include <stdio.h>
 
@@ -49,6 +50,15 @@ void switch_print_cautions(const struct mirror_state *m, struct map *shown)
 		map_put(shown, key, shown);
 		fprintf(stderr, "warning: %s\n", text_of_user_str(m->cli, text));
 	}
+}
+
+void switch_warn_of_store_problems(const struct mirror_state *m)
+{
+	for (int i = 0; i < m->n_topics; i++)
+		if (remote_logs_have_open(m->view.image, m->topics[i].image->id)) {
+			tiered_warn_of_store_problems(m->cli, &m->view);
+			return;
+		}
 }
 
 static const char *explain_wait(const struct mirror_state *m, const struct mirrored_topic *t)

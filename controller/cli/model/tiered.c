@@ -4,6 +4,10 @@
 #include "common/base/text.h"
 #include "common/meta/topic_names.h"
 #include "controller/cli/client/dispatch.h"
+#include "controller/cli/client/visibility.h"
+#include "controller/cli/model/health.h"
+
+#include <stdio.h>
 
 #define OFFSETS_TIMEOUT_MS 3000
 
@@ -84,4 +88,20 @@ void tiered_add_time_cell(struct out *o, int64_t wall_ms)
 		out_none(o);
 	else
 		out_z(o, text_of_time(o->cli, wall_ms));
+}
+
+void tiered_warn_of_store_problems(struct cli *cli, const struct view *v)
+{
+	struct health health;
+
+	if (cli->unseen & VISIBILITY_CLUSTER) {
+		fputs("note: the store's problems are shown only with Describe on the cluster\n",
+		      stderr);
+		return;
+	}
+	health_judge(cli, v, &health);
+	for (int i = 0; i < health.n; i++)
+		if (strcmp(health.v[i].check, "tiered storage") == 0 &&
+		    health.v[i].grade != GRADE_OK)
+			fprintf(stderr, "warning: %s\n", text_of_user(cli, health.v[i].detail));
 }

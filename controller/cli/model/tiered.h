@@ -26,3 +26,5 @@ const struct partition_task *tiered_query_offsets(struct cli *, struct tiered_pa
 bool tiered_is_switched_on(const struct image_topic *, const char *config);
 int tiered_report_missing(struct cli *, const char *topic); /* returns the exit code */
 void tiered_add_time_cell(struct out *, int64_t wall_ms);   /* below 0: none */
+struct view;
+void tiered_warn_of_store_problems(struct cli *, const struct view *); /* as health knows them */

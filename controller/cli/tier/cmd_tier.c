@@ -1,6 +1,5 @@
 /* cmd_tier.c - weir tier status, and the table of the family. */
 #include "controller/cli/commands.h"
-#include "controller/cli/model/health.h"
 #include "controller/cli/model/tiered.h"
 #include "controller/cli/client/dispatch.h"
 #include "controller/cli/tier/catalog.h"
@@ -44,22 +43,6 @@ static void add_partition_row(struct out *o, const struct tiered_partition *p, i
 	out_z(o, id);
 }
 
-static void warn_of_store_problems(struct cli *cli, const struct view *v)
-{
-	struct health health;
-
-	if (cli->unseen & VISIBILITY_CLUSTER) {
-		fputs("note: the store's problems are shown only with Describe on the cluster\n",
-		      stderr);
-		return;
-	}
-	health_judge(cli, v, &health);
-	for (int i = 0; i < health.n; i++)
-		if (strcmp(health.v[i].check, "tiered storage") == 0 &&
-		    health.v[i].grade != GRADE_OK)
-			fprintf(stderr, "warning: %s\n", text_of_user(cli, health.v[i].detail));
-}
-
 static int print_cluster(struct cli *cli, const struct view *v)
 {
 	static const struct out_column columns[] = {
@@ -82,7 +65,7 @@ static int print_cluster(struct cli *cli, const struct view *v)
 		add_partition_row(&o, &all.v[i], dispatch_get_offset(&starts[i]),
 				  dispatch_get_offset(&ends[i]));
 	out_end(&o);
-	warn_of_store_problems(cli, v);
+	tiered_warn_of_store_problems(cli, v);
 	return CLI_OK;
 }
 
