@@ -208,6 +208,8 @@ enum err plog_prepare_append(struct plog *l, const struct append_plan *in,
 	if (e)
 		return e;
 	s = plog_active(l);
+	if (in->opens_indexes && s->bytes == 0)
+		(void)!segment_open_indexes(&l->home, s); /* or else when they are needed */
 	segment_prepare_indexes(&l->home, s, &l->writer, in->n_batches, in->bytes);
 	if (s->bytes > 0)
 		s->file->ops->warm(s->file, count_written(s) - 1, 1);
@@ -228,7 +230,7 @@ enum err plog_roll(struct plog *l, int64_t base)
 	if ((l->has_torn_tail && (e = plog_settle_cut(l)) != ERR_OK) ||
 	    (e = plog_write_buffer(l)) != ERR_OK || (e = bound_unflushed(l)) != ERR_OK)
 		return e;
-	if ((e = segment_may_finish(&l->home, old)) != ERR_OK)
+	if ((e = segment_open_indexes(&l->home, old)) != ERR_OK)
 		return e;
 	segment_init(&fresh, base, 0);
 	if ((e = segment_create(&l->home, &fresh)) != ERR_OK)

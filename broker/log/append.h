@@ -12,6 +12,7 @@ struct append_plan { /* describes the batches of one append */
 	int64_t now_ms;
 	int32_t n_batches;
 	bool has_gap;
+	bool opens_indexes; /* of an empty segment, so that no later append waits for them */
 };
 
 /* ERR_PENDING: nothing was written, and the plan is filled in unless the log is lent.  After

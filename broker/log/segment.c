@@ -300,7 +300,7 @@ void segment_note(const struct segment_home *home, struct segment *s, struct seg
 	w->since_entry_bytes += view->size;
 }
 
-enum err segment_may_finish(const struct segment_home *home, struct segment *s)
+enum err segment_open_indexes(const struct segment_home *home, struct segment *s)
 {
 	for (int kind = 0; kind < INDEX_KINDS; kind++)
 		if (!s->index[kind].broken &&

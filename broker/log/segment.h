@@ -86,8 +86,8 @@ bool segment_can_index(const struct segment *, const struct segment_writer *, in
 		       int64_t bytes);
 void segment_prepare_indexes(const struct segment_home *, struct segment *,
 			     const struct segment_writer *, int32_t n_batches, int64_t bytes);
-/* ERR_NOFILES: segment_finish would find no descriptor for an index.  Opens them otherwise. */
-must_check enum err segment_may_finish(const struct segment_home *, struct segment *);
+/* Fails only with ERR_NOFILES, as segment_finish then would. */
+must_check enum err segment_open_indexes(const struct segment_home *, struct segment *);
 /* Writes the last time entry and the tails; on return both index files exist and are whole, or
  * are gone so that the next start rebuilds them. */
 must_check enum err segment_finish(const struct segment_home *, struct segment *,

@@ -82,10 +82,10 @@ static enum err sync_cut(struct plog *l)
 static enum err may_cut(struct plog *l, int64_t offset)
 {
 	int32_t i = plog_segment_of(l, offset);
-	enum err e = segment_may_finish(&l->home, plog_active(l));
+	enum err e = segment_open_indexes(&l->home, plog_active(l));
 
 	if (e == ERR_OK && i < l->n - 1)
-		e = segment_may_finish(&l->home, &l->v[i]);
+		e = segment_open_indexes(&l->home, &l->v[i]);
 	return e;
 }
 

@@ -19,6 +19,7 @@
 #define TURN_BYTES (2 << 20) /* of one queue; then the shard serves others */
 #define FILES_WAIT_MS 1000   /* for any log to close its files; their disk may hang */
 #define RECLAIMS_MAX 8
+#define SPARE_FILES_DIVISOR 8 /* below this part of the budget, descriptors are plentiful */
 
 struct preparation {
 	struct log_change change;
@@ -85,9 +86,12 @@ static void wake_logs(void *arg)
 static bool begin_preparation(struct log_change *c)
 {
 	struct preparation *r = CONTAINER_OF(c, struct preparation, change);
+	const struct shard *s = r->p->shard;
 
+	r->plan.opens_indexes = s->files.n + s->files.n_lent + s->appends.n_waking <
+				s->files.n_max / SPARE_FILES_DIVISOR;
 	r->had_holes = plog_was_compacted(r->p->log);
-	return plog_end(r->p->log) == r->log_end && !r->p->shard->is_stopping;
+	return plog_end(r->p->log) == r->log_end && !s->is_stopping;
 }
 
 static enum err run_preparation(struct log_change *c, struct plog *log)

@@ -1,11 +1,13 @@
 /* A lent log, and appends whose preparation is left to the borrower. */
 #include "broker/log/append.h"
 #include "broker/log/holes.h"
+#include "broker/log/index.h"
 #include "broker/log/loan.h"
 #include "tests/lib/test.h"
 #include "tests/unit/log/logkit.h"
 
 static int n_preparations;
+static bool opens_indexes;
 
 static int64_t get_mono_us(struct env *env)
 {
@@ -38,6 +40,7 @@ static enum err append_or_prepare(struct kit *k, const struct plog_batch *v, int
 	if (e != ERR_PENDING)
 		return e;
 	n_preparations++;
+	plan.opens_indexes = opens_indexes;
 	stand_in = plog_lend(k->l);
 	e = plog_prepare_append(k->l, &plan, &done);
 	EXPECT(plog_take_back(stand_in) == k->l);
@@ -61,6 +64,7 @@ static void open_log(struct kit *k)
 	k->o.config.segment_bytes = 100000;
 	k->append = append_in_halves;
 	n_preparations = 0;
+	opens_indexes = false;
 	EXPECT_OK(kit_open(k));
 }
 
@@ -94,6 +98,24 @@ TEST(both_kinds_of_append_write_the_same_files)
 	}
 	kit_fini(&v[0]);
 	kit_fini(&v[1]);
+}
+
+TEST(no_append_waits_for_indexes_that_were_opened_with_the_segment)
+{
+	for (int is_open = 0; is_open <= 1; is_open++) {
+		struct kit k;
+
+		open_log(&k);
+		opens_indexes = is_open;
+		k.o.config.segment_bytes = 1 << 30; /* no roll and no preallocation */
+		plog_set_config(k.l, &k.o.config);
+		for (int i = 0; i < 400; i++)
+			EXPECT_OK(kit_append(&k, 1));
+		EXPECT_EQ(n_preparations, is_open ? 1 : 1 + INDEX_KINDS);
+		kit_check(&k, 50);
+		kit_close(&k);
+		kit_fini(&k);
+	}
 }
 
 TEST(a_torn_tail_is_truncated_by_the_next_preparation)
