@@ -309,7 +309,8 @@ def a_follower_waits_for_a_slow_store():
         overwrite_acknowledged_records(c, {"t": 200})
         with contextlib.ExitStack() as leases:    # a lease blocks the broker's open()
             for path in c.list_objects(".index"):
-                fcntl.fcntl(leases.enter_context(open(path, "rb")), fcntl.F_SETLEASE, fcntl.F_WRLCK)
+                with contextlib.suppress(FileNotFoundError, BlockingIOError):    # a checkpoint may come or go
+                    fcntl.fcntl(leases.enter_context(open(path, "rb")), fcntl.F_SETLEASE, fcntl.F_WRLCK)
             c.restart(2)
             time.sleep(10)
         wait_for(lambda: c.json("partitions", "resolve")["items"], 30, "the conflict")
