@@ -258,8 +258,8 @@ int reverse_plan_compare_logs(struct reverse_plan *plan)
 		if (cli_now_ms() >= deadline_ms)
 			return cli_fail(plan->cli, CLI_UNREACHABLE,
 					"compare the logs of %s: one of its two leaders or object "
-					"stores does not "
-					"respond; see weir cluster health at both clusters",
+					"stores does not respond; see weir cluster health at both "
+					"clusters",
 					silent);
 	}
 }
