@@ -285,6 +285,23 @@ def trimmed_records_and_deleted_topics_return_on_request():
 
 
 @test
+def an_upload_that_a_trim_cancelled_is_not_damage():
+    with Tiered(1) as c:
+        c.create_tiered("t")
+        upload(c, "t", 5, 10, 11)
+        c.weir("topics", "trim", "t-0", "--before", "11", "--yes")
+        wait_stored(c, "t", "start", [11])
+        restore = (c, "restore", "t", "--trimmed", "--as", "u")
+        linked, last = (find_segment(c, make_value(n)).with_suffix(".index") for n in (7, 10))
+        for index, change in ((linked, None), (last, flip_byte)):
+            with damage(index, change):
+                tier(*restore, code=UNSAFE, says=index.name)
+        last.unlink()    # an upload writes its index last
+        expect_eq(tier(*restore, says=f"{last.stem}.log is an unfinished upload")[0]["missing_offsets"], 1, "missing offsets")
+        expect_eq(read_records(c, "u"), make_records(range(10)), "the trimmed records")
+
+
+@test
 def a_restore_knows_changes_that_the_store_has_not_seen():
     with Tiered(1) as c:
         c.create_tiered("t")

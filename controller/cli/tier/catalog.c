@@ -179,6 +179,7 @@ static void load_index(struct bucket *b, void *element)
 	enum err e = tier_download_index(b->store, &o->name, &scratch, &index, &why);
 
 	o->problem = bucket_note_result(b, e, &why);
+	o->lacks_index = e == ERR_NOT_FOUND;
 	o->previous_id = e ? 0 : index->previous_id;
 	o->log_start = e ? 0 : index->log_start;
 	if (!e && index->records) {

@@ -11,6 +11,7 @@ struct stored_object {
 	int64_t bytes[2]; /* by enum tier_part; -1: absent */
 	/* After catalog_load_indexes: */
 	const char *problem; /* its index is missing or damaged */
+	bool lacks_index;
 	uint64_t previous_id;
 	int64_t log_start;
 	struct tier_chunk *chunks;

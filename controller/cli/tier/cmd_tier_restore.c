@@ -238,8 +238,7 @@ static int64_t count_missing(const struct restore_source *s)
 
 static bool was_trimmed_before_upload(const struct stored_partition *p, const struct extent *e)
 {
-	return e->problem && strcmp(e->problem, EXTENT_NO_OBJECT) == 0 && p->head &&
-	       e->end <= p->head->log_start;
+	return e->is_unclaimed && p->head && e->end <= p->head->log_start;
 }
 
 static void report_losses(struct tier_restore *r, const struct chosen_topic *c, int32_t number)

@@ -5,7 +5,8 @@ struct builder {
 	struct bucket *bucket;
 	const struct stored_partition *partition;
 	struct extents list;
-	int64_t start, end; /* the offsets that are still to be covered */
+	int64_t start, end;     /* the offsets that are still to be covered */
+	const char *unfinished; /* describes an upload that may have been meant for the next gap */
 };
 
 static void prepend_extent(struct builder *b, struct extent e)
@@ -20,8 +21,12 @@ static void prepend_extent(struct builder *b, struct extent e)
 
 static void prepend_gap(struct builder *b, int64_t base, const char *problem)
 {
-	prepend_extent(b, (struct extent){ .base = base,
-					   .problem = problem ? problem : EXTENT_NO_OBJECT });
+	struct extent e = { .base = base, .problem = problem, .is_unclaimed = !problem };
+
+	if (e.is_unclaimed)
+		e.problem = b->unfinished ? b->unfinished : "no object has them";
+	b->unfinished = NULL;
+	prepend_extent(b, e);
 }
 
 static const char *describe_object(struct builder *b, uint64_t id, enum tier_part part,
@@ -66,15 +71,17 @@ static struct extents reverse_list(struct extents list)
 	return list;
 }
 
-/* Where the chain is broken, it goes on with the next older object. */
+/* Where the chain is broken, it goes on with the next older object.  Only an index that a newer
+ * one names must exist: a trim cancels uploads, and brokers delete replaced checkpoints. */
 struct extents extents_follow_chain(struct bucket *bucket, const struct stored_partition *p,
 				    bool wants_trimmed)
 {
 	if (!p->head)
 		return (struct extents){ 0 };
-	struct builder b = {
-		bucket, p, { 0 }, wants_trimmed ? 0 : p->head->log_start, p->head->log_end
-	};
+	struct builder b = { .bucket = bucket,
+			     .partition = p,
+			     .start = wants_trimmed ? 0 : p->head->log_start,
+			     .end = p->head->log_end };
 	const struct stored_object *head = catalog_find_object(p, p->head->id);
 	uint64_t wanted_id = head->name.id;
 	const char *cause = NULL; /* of the next gap */
@@ -85,7 +92,12 @@ struct extents extents_follow_chain(struct bucket *bucket, const struct stored_p
 			continue;
 		if (o->name.id < wanted_id)
 			cause = describe_object(&b, wanted_id, TIER_INDEX, "is missing");
-		cause = cause ? cause : o->problem;
+		if (!o->lacks_index || (o != head && o->name.id == wanted_id))
+			cause = cause ? cause : o->problem;
+		else if (o->bytes[TIER_LOG] >= 0)
+			b.unfinished =
+				describe_object(&b, o->name.id, TIER_LOG,
+						"is an unfinished upload, or its index is lost");
 		wanted_id = o == head ? p->head->previous_id : o->previous_id;
 		if (o->n_chunks == 0 || o->chunks[0].base >= b.end)
 			continue;
@@ -103,7 +115,9 @@ struct extents extents_follow_chain(struct bucket *bucket, const struct stored_p
 struct extents extents_follow_metadata(struct bucket *bucket, const struct stored_partition *p,
 				       const struct remote_log *log)
 {
-	struct builder b = { bucket, p, { 0 }, log->start, log->end };
+	struct builder b = {
+		.bucket = bucket, .partition = p, .start = log->start, .end = log->end
+	};
 
 	for (int32_t i = log->n_segments - 1; i >= 0; i--) {
 		struct remote_segment s = remote_log_get_segment(log, i);

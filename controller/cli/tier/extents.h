@@ -3,11 +3,10 @@
 #include "common/meta/remote_log.h"
 #include "controller/cli/tier/catalog.h"
 
-#define EXTENT_NO_OBJECT "no object has them" /* a gap without a sign of damage */
-
 struct extent {
 	int64_t base, end;   /* the chunk may have more records, which do not count */
 	const char *problem; /* why it is a gap; NULL: none is known */
+	bool is_unclaimed;   /* a gap for which no index names an object */
 	const struct stored_object *object;
 	const struct tier_chunk *chunk;
 	uint8_t *batches; /* the whole chunk, from extent_download to extent_release */
