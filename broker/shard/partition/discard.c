@@ -304,10 +304,9 @@ int32_t discard_plan_expiry(struct discard_expiry *x, struct partition *p)
 	return n;
 }
 
-/* Recovered metadata may name objects that were deleted since.  A recovery raises the epochs of the
- * partitions that exist then.  A mirror's records have the epochs of its source, so it doubts all
- * that was uploaded before this process saw the recovery. */
-static bool starts_before_recovery(struct partition *p)
+/* A mirror's records have the epochs of its source, so it doubts all that was uploaded before this
+ * process saw the recovery. */
+static void note_recovery_of_copy(struct partition *p)
 {
 	const struct history_position *recovery = &p->shard->image->history.recovered;
 	const struct remote_log *remote = partition_get_remote(p);
@@ -317,7 +316,15 @@ static bool starts_before_recovery(struct partition *p)
 		d->recovery_offset = recovery->offset;
 		d->recovered_remote_end = remote->end;
 	}
-	if (plog_start(p->log) < d->recovered_remote_end)
+}
+
+/* Recovered metadata may name objects that were deleted since.  A recovery raises the epochs of the
+ * partitions that exist then. */
+static bool starts_before_recovery(const struct partition *p)
+{
+	const struct history_position *recovery = &p->shard->image->history.recovered;
+
+	if (plog_start(p->log) < p->discarding.recovered_remote_end)
 		return true;
 	return p->epochs.n > 0 && !p->mirroring.is_copy &&
 	       p->epochs.v[0].epoch < recovery->highest_epoch &&
@@ -326,6 +333,8 @@ static bool starts_before_recovery(struct partition *p)
 
 void discard_begin_expiry(struct discard_expiry *x, struct partition *p)
 {
+	if (x->is_tiered)
+		note_recovery_of_copy(p);
 	if (x->is_tiered && !starts_before_recovery(p)) /* the store has these records */
 		return;
 	x->former = p->former_retention.limits;
