@@ -12,7 +12,8 @@ from lib.tier import EARLIEST, TINY, Tiered, get_offset, make_value, read_record
 from tier_control import wait_finding
 from tier_replicas import elect_uncleanly, wait_files_from
 
-UNSAFE = 6  # exit code
+DENIED, UNSAFE = 5, 6  # exit codes
+ACLS = {"authorizer.class.name": "weir", "allow.everyone.if.no.acl.found": "true"}
 
 
 def expect_offsets(c, offsets):
@@ -149,7 +150,7 @@ def begin_transaction(c):
     p = producer(c, transactional_id="x", transaction_timeout_ms=600000)
     p.init_transactions(30)
     p.begin_transaction()
-    send_ok(p, "t", make_value(50))
+    send_ok(p, "t", make_value(50), partition=0)
     write_records(c, "t", range(51, 100))
     return p
 
@@ -168,6 +169,26 @@ def a_reversal_replaces_the_outcome_of_an_uploaded_transaction():
         mirror.run(copy, "reverse", "m", "--yes", "--accept-loss")
         source.wait_uploaded("t", 150)
         expect_offsets(source, set(range(150)) - {50, 100})
+
+
+@test
+def a_cut_names_each_loss_and_each_comparison_that_it_could_not_make():
+    with Tiered(1) as source, Cluster(1, {**mirror.CONF, **ACLS}) as copy:
+        source.create_tiered("t", partitions=2)
+        p = begin_transaction(source)
+        mirror.create(copy, source)
+        mirror.wait_caught_up(copy, source, "t")
+        mirror.failover(copy)    # aborts it
+        p.commit_transaction(60)
+        write_records(source, "t", [0], partition=1)
+        source.wait_uploaded("t", 101)
+        source.wait_uploaded("t", 1, partition=1)
+        copy.weir("topics", "trim", "t-0", "--before", "70", "--yes")
+        mirror.run(copy, "reverse", "m", "--yes", code=UNSAFE,
+                   says=("t-0: the truncation", "t-1: the truncation", "offsets 50 to 69 are removed", "offset 50 are not compared"))
+        copy.weir("acls", "allow", "ANONYMOUS", "describe,describe-configs,alter,alter-configs,delete,write", "topics/t")
+        wait_for(lambda: copy.weir("mirror", "reverse", "m", "--dry-run", check=False).returncode == DENIED, 30, "the denial")
+        mirror.run(copy, "reverse", "m", "--yes", "--accept-loss", code=DENIED, says="right to READ")
 
 
 @test

@@ -171,23 +171,21 @@ static int lower_truncation(const struct mirror_state *m, struct cluster_pair *c
 {
 	const struct remote_log *remote = remote_log_find(m->view.image, t->image->id, p);
 	const mirror_report *r = t->reports[p];
+	struct remote_cut cut = { 0 };
 	mirror_report *lowered;
 	int code;
 
 	if (!r || r->state != MIRROR_PARTITION_DIVERGED ||
 	    !remote_cut_keeps_objects(remote, r->truncate_offset))
 		return CLI_OK;
-	if ((code = open_clusters(m, c)))
+	cut.offset = r->truncate_offset;
+	if ((code = open_clusters(m, c)) ||
+	    (code = remote_cut_lower_offset(&c->here, &c->there, t->image->name, remote, &cut)))
 		return code;
 	t->reports[p] = lowered = memcpy(arena_must(&m->cli->mem, sizeof(*r)), r, sizeof(*r));
-	if (remote_cut_lower_offset(&c->here, &c->there, t->image->name, remote,
-				    &lowered->truncate_offset))
-		return CLI_OK;
-	return cli_fail(
-		m->cli, CLI_UNREACHABLE,
-		"compare the transactions of %s-%d: it cannot be read here or at the source; "
-		"check the right to READ it, and the health of both clusters",
-		t->name, p);
+	lowered->truncate_offset = cut.offset;
+	remote_cut_print_warnings(&cut, t->name, p);
+	return CLI_OK;
 }
 
 static int lower_truncations(struct mirror_state *m)
@@ -274,12 +272,13 @@ static int check_remote_logs(const struct mirror_state *m, const Weir__AlterMirr
 		const Weir__MirrorTopicOrder *order = orders->topics[i];
 		const struct image_topic *t = image_topic_named(m->view.image, str_of(order->name));
 
-		for (size_t k = 0; !code && k < order->n_partitions; k++) {
+		for (size_t k = 0; k < order->n_partitions; k++) {
 			const Weir__MirrorPartitionOrder *p = order->partitions[k];
 
-			if (p->has_truncate_offset)
-				code = trash_promise_check_remote(m->cli, m->view.image, t,
-								  p->partition, p->truncate_offset);
+			if (p->has_truncate_offset &&
+			    trash_promise_check_remote(m->cli, m->view.image, t, p->partition,
+						       p->truncate_offset))
+				code = CLI_UNSAFE;
 		}
 	}
 	return code;

@@ -3,6 +3,9 @@
 
 #include "common/wire/kerr.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #define FETCH_WAIT_MS 500
 #define RETRY_MS 100
 
@@ -12,10 +15,17 @@ bool remote_cut_keeps_objects(const struct remote_log *remote, int64_t offset)
 	return remote && remote->is_open && offset > remote->start;
 }
 
+static int report_failure(const struct cluster_probe *p, const struct probed_partition *of,
+			  enum cli_exit code, const char *cause)
+{
+	return cli_fail(p->cli, code, "compare the transactions of %s-%d at %s:%d: %s",
+			cli_z(p->cli, of->topic), of->number, p->at.host, p->at.port, cause);
+}
+
 /* Fetches the batch before `end`, for its aborted transactions.  The response may also say that
  * the batch is deleted, or that a transaction is open. */
-static bool fetch_outcomes(struct cluster_probe *p, const struct probed_partition *of, int64_t end,
-			   struct fetch_response_partition *out)
+static int fetch_outcomes(struct cluster_probe *p, const struct probed_partition *of, int64_t end,
+			  struct fetch_response_partition *out)
 {
 	struct fetch_limits limits = { 1, 0, FETCH_WAIT_MS, .is_read_committed = true };
 	int64_t deadline_ms = cli_now_ms() + p->cli->timeout_ms;
@@ -23,13 +33,17 @@ static bool fetch_outcomes(struct cluster_probe *p, const struct probed_partitio
 	for (; cli_now_ms() <= deadline_ms; cli_sleep_ms(RETRY_MS)) {
 		if (!cluster_probe_send_fetch(p, of, end - 1, limits, out))
 			continue;
+		if (out->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
+			return report_failure(p, of, CLI_DENIED, "you lack the right to READ it");
 		if (out->error_code == KERR_OFFSET_OUT_OF_RANGE || out->records.n > 0)
-			return true;
+			return CLI_OK;
 		if (!out->error_code && out->last_stable_offset >= 0 &&
 		    out->last_stable_offset < end && out->high_watermark >= end)
-			return true;
+			return CLI_OK;
 	}
-	return false;
+	return report_failure(
+		p, of, CLI_UNREACHABLE,
+		"its leader or the object store does not respond; check that cluster's health");
 }
 
 /* Only the producers are compared: a log that starts inside a transaction has a later offset. */
@@ -54,20 +68,22 @@ static int64_t find_sole_abort(const struct fetch_response_partition *a,
 	return first;
 }
 
-/* Each round moves `end` down, until the logs agree about the transactions that span it. */
-bool remote_cut_lower_offset(struct cluster_probe *truncated, struct cluster_probe *followed,
-			     struct str topic, const struct remote_log *remote, int64_t *offset)
+/* Each round moves the offset down, until the logs agree about the transactions that span it. */
+int remote_cut_lower_offset(struct cluster_probe *truncated, struct cluster_probe *followed,
+			    struct str topic, const struct remote_log *remote,
+			    struct remote_cut *cut)
 {
 	struct probed_partition of = { .topic = topic, .number = remote->partition };
-	int64_t end = *offset;
 
-	while (end > remote->start) {
+	while (cut->offset > remote->start) {
 		struct fetch_response_partition ours, theirs;
-		int64_t first;
+		int64_t end = cut->offset, first;
+		int code;
 
-		if (!fetch_outcomes(truncated, &of, end, &ours) ||
-		    !fetch_outcomes(followed, &of, end, &theirs))
-			return false;
+		if ((code = fetch_outcomes(truncated, &of, end, &ours)) ||
+		    (code = fetch_outcomes(followed, &of, end, &theirs)))
+			return code;
+		cut->is_uncompared = theirs.error_code && !ours.error_code;
 		if (ours.error_code || theirs.error_code)
 			break;
 		first = ours.records.n > 0 && theirs.records.n > 0
@@ -76,7 +92,24 @@ bool remote_cut_lower_offset(struct cluster_probe *truncated, struct cluster_pro
 				: i64_min(ours.last_stable_offset, theirs.last_stable_offset);
 		if (first >= end)
 			break;
-		*offset = end = i64_max(first, 0);
+		cut->offset = i64_max(first, 0);
+		cut->n_uncopyable = i64_max(theirs.log_start_offset - cut->offset, 0);
 	}
-	return true;
+	return CLI_OK;
+}
+
+void remote_cut_print_warnings(const struct remote_cut *cut, const char *topic, int32_t partition)
+{
+	if (cut->n_uncopyable > 0)
+		fprintf(stderr,
+			"warning: %s-%d: offsets %" PRId64 " to %" PRId64
+			" are removed with a transaction that ends differently, and cannot be "
+			"copied again: the other cluster has deleted them\n",
+			topic, partition, cut->offset, cut->offset + cut->n_uncopyable - 1);
+	if (cut->is_uncompared)
+		fprintf(stderr,
+			"warning: %s-%d: transactions that span offset %" PRId64
+			" are not compared, because the other cluster has deleted the records "
+			"before it; read_committed may show their old outcome\n",
+			topic, partition, cut->offset);
 }

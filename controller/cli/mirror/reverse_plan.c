@@ -153,7 +153,6 @@ static bool compare_partition(const struct reverse_plan *plan, struct reversed_t
 {
 	const struct image_partition *ours = image_partition(t->here->image, p);
 	const struct image_partition *theirs = image_partition(t->there, p);
-	const struct remote_log *remote = remote_log_find(plan->there->view.image, t->there->id, p);
 	struct reversed_partition *to = &t->partitions[p];
 	int64_t copied_end = ours->mirroring.copied_end, own_start, start;
 	/* A promotion has compared the logs.  A failover has not, and its abort markers lie below
@@ -184,10 +183,6 @@ static bool compare_partition(const struct reverse_plan *plan, struct reversed_t
 	if (to->is_unverified || to->common_end <= start ||
 	    view_topic_conf(&plan->there->view, t->there).is_compacted)
 		to->common_end = 0;
-	if (remote_cut_keeps_objects(remote, to->common_end) &&
-	    !remote_cut_lower_offset(&there->probe, &here->probe, t->there->name, remote,
-				     &to->common_end))
-		return false;
 	to->set_aside = to->source_end - i64_max(to->common_end, start);
 	return true;
 }
@@ -229,15 +224,43 @@ static const char *compare_topics(struct reverse_plan *plan, struct compared_sid
 	return NULL;
 }
 
-static int check_remote_logs(const struct reverse_plan *plan)
+static int lower_truncation(struct reverse_plan *plan, struct reversed_topic *t, int32_t p,
+			    struct compared_side *here, struct compared_side *there)
 {
-	int code = CLI_OK;
+	const struct remote_log *remote = remote_log_find(plan->there->view.image, t->there->id, p);
+	struct reversed_partition *at = &t->partitions[p];
+	struct remote_cut cut = { .offset = at->common_end };
+	int64_t n_more;
+	int code;
 
-	for (const struct reversed_topic *t = plan->topics; t < plan->topics + plan->n_topics; t++)
-		for (int32_t p = 0; !code && t->partitions && p < t->there->n_partitions; p++)
-			code = trash_promise_check_remote(plan->cli, plan->there->view.image,
-							  t->there, p, t->partitions[p].common_end);
-	return code;
+	if (at->set_aside == 0 || !remote_cut_keeps_objects(remote, cut.offset))
+		return CLI_OK;
+	if ((code = remote_cut_lower_offset(&there->probe, &here->probe, t->there->name, remote,
+					    &cut)))
+		return code;
+	remote_cut_print_warnings(&cut, t->here->name, p);
+	n_more = at->common_end - i64_max(cut.offset, remote->start);
+	at->common_end = cut.offset;
+	at->set_aside += n_more;
+	plan->set_aside += n_more;
+	return CLI_OK;
+}
+
+/* A refusal names every partition, because --accept-loss covers them all. */
+static int plan_remote_cuts(struct reverse_plan *plan, struct compared_side *here,
+			    struct compared_side *there)
+{
+	int refusal = CLI_OK, code;
+
+	for (struct reversed_topic *t = plan->topics; t < plan->topics + plan->n_topics; t++)
+		for (int32_t p = 0; t->partitions && p < t->there->n_partitions; p++) {
+			if ((code = lower_truncation(plan, t, p, here, there)))
+				return code;
+			if (trash_promise_check_remote(plan->cli, plan->there->view.image, t->there,
+						       p, t->partitions[p].common_end))
+				refusal = CLI_UNSAFE;
+		}
+	return refusal;
 }
 
 /* A source that has just come back may still be electing its leaders. */
@@ -254,7 +277,7 @@ int reverse_plan_compare_logs(struct reverse_plan *plan)
 		    (code = open_side(plan, &there, plan->there)))
 			return code;
 		if (!(silent = compare_topics(plan, &here, &there)))
-			return check_remote_logs(plan);
+			return plan_remote_cuts(plan, &here, &there);
 		if (cli_now_ms() >= deadline_ms)
 			return cli_fail(plan->cli, CLI_UNREACHABLE,
 					"compare the logs of %s: one of its two leaders or object "
