@@ -8,7 +8,7 @@ from lib import mirror
 from lib.clients import producer, send_ok
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.msg import call
-from lib.tier import EARLIEST, TINY, Tiered, get_offset, make_value, read_records, write_records
+from lib.tier import EARLIEST, LATEST, TINY, Tiered, get_offset, make_value, read_records, write_records
 from tier_control import wait_finding
 from tier_replicas import elect_uncleanly, wait_files_from
 
@@ -207,13 +207,14 @@ def a_resume_replaces_the_outcome_of_an_uploaded_transaction():
         source.kill(1)
         shutil.rmtree(directory)
         os.rename(backup, directory)
-        source.restart(1)
+        source.restart(1)    # soon aborts it, with markers among the next records
         write_records(source, "t", range(100, 200))
         mirror.wait_partition_state(copy, "t", "diverged")
-        mirror.run(copy, "resume", "m", "--yes", "--accept-loss")    # while the transaction is open
-        producer(source, transactional_id="x").init_transactions(60)    # aborts it
-        copy.wait_uploaded("t", 201)
-        expect_offsets(copy, set(range(200)) - {50})
+        mirror.run(copy, "resume", "m", "--yes", "--accept-loss")
+        values = [make_value(n) for n in range(200) if n != 50]
+        wait_for(lambda: [value for _, value in read_records(source, "t")] == values, 60, "the abort")
+        copy.wait_uploaded("t", get_offset(source, "t", LATEST))
+        expect(read_records(copy, "t") == read_records(source, "t"), "the copy differs from its source")
 
 
 def diverge_in_the_store(source, copy):
