@@ -2,6 +2,7 @@
 #include "broker/log/dir_listing.h"
 #include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
+#include "common/base/crc32c.h"
 #include "common/base/mark.h"
 
 #define STRETCH_MIN (INT64_C(1) << 20)
@@ -11,6 +12,8 @@
 #define PACE_MS 1000         /* for STRETCH_MIN: slower is no hurry */
 #define PART_OF_FREE 16      /* of what the disk has left no log takes more for later */
 #define PART_OF_FREE_ASKED 4 /* the same with preallocate */
+#define SMALL_PIECE_BYTES (INT64_C(256) << 10)
+#define SMALL_PIECE_MS 250 /* a log that fills a large piece in this time needs no small ones */
 
 /* Small segments have small ones, or they would be full before the first. */
 static int64_t stretch_min(const struct plog *l)
@@ -89,19 +92,33 @@ enum err plog_reserve_blocks(struct plog *l, int64_t bytes)
 		       : ERR_OK;
 }
 
-/* Whole pieces only: the page that the next append goes on in must not be on its way. */
-bool plog_take_chunk(struct plog *l, struct writeback_chunk *out)
+/* Logs that grow at the same rate stay behind by different amounts, so that their pieces are not
+ * all due at once. */
+static int64_t find_small_pieces_end(const struct plog *l, int64_t bytes)
+{
+	int64_t lag = crc32c(0, l->dir, strlen(l->dir)) % SMALL_PIECE_BYTES;
+
+	return (bytes - lag) / SMALL_PIECE_BYTES * SMALL_PIECE_BYTES;
+}
+
+/* Whole pieces only: the next append must not wait for the write of its page. */
+bool plog_take_chunk(struct plog *l, int64_t now_ms, struct writeback_chunk *out)
 {
 	struct segment *s = plog_active(l);
 	struct prealloc *r = &l->room;
-	int64_t piece = PIECE_STRETCHES * stretch_min(l), end = s->bytes / piece * piece;
+	int64_t piece = PIECE_STRETCHES * stretch_min(l);
+	int64_t end = r->is_real ? s->bytes / piece * piece : 0;
 
-	if (!r->is_real || end <= r->sent || !s->file)
+	if (s->bytes - r->sent >= SMALL_PIECE_BYTES &&
+	    (uint32_t)now_ms - r->sent_ms >= SMALL_PIECE_MS && !l->config.flushes_always)
+		end = i64_max(end, find_small_pieces_end(l, s->bytes));
+	if (end <= r->sent || !s->file)
 		return false;
 	out->file = file_get(s->file);
 	out->at = i64_max(r->sent, end - PIECES_BEHIND * piece);
 	out->n = end - out->at;
-	r->sent = end;
+	r->sent = (int32_t)end;
+	r->sent_ms = (uint32_t)now_ms;
 	return true;
 }
 

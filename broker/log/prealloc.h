@@ -8,8 +8,9 @@
  * With preallocate it is the whole segment, before its first record.  Either is a favour: on a disk
  * that others need for their records a log goes without.
  *
- * What such a log has written sets out for the device in small pieces.  Left to the kernel it goes
- * by the gigabyte, and the next stretch waits behind that for a map of free blocks. */
+ * A log also starts the write-back of its records, in pieces that are larger if it grows fast.  The
+ * kernel would write all logs at once, by the gigabyte, which delays appends and preallocation.
+ * With flush.ack=fsync a slow log needs none, because syncs limit its dirty pages. */
 #pragma once
 #include "common/base/base.h"
 
@@ -21,7 +22,8 @@ struct prealloc {              /* of the active segment */
 	int64_t since_ms;  /* when it began */
 	bool is_real;      /* blocks were asked for */
 	int32_t reserved_end; /* of those that were granted */
-	int64_t sent;      /* the segment's bytes up to here were pieces, or are the kernel's */
+	int32_t sent;      /* the segment's bytes up to here were pieces, or are the kernel's */
+	uint32_t sent_ms;  /* monotonic; it wraps */
 };
 struct writeback_chunk {
 	struct file *file; /* a reference, the caller's to put */
@@ -32,7 +34,7 @@ must_check enum err plog_preallocate(struct plog *, int64_t bytes, int64_t now_m
 bool plog_wants_blocks(const struct plog *, int64_t bytes, int64_t now_ms); /* that would block */
 must_check enum err plog_reserve_blocks(struct plog *, int64_t bytes); /* if the disk has them */
 /* For files->write_back, in a job.  False: there is none yet. */
-bool plog_take_chunk(struct plog *, struct writeback_chunk *out);
+bool plog_take_chunk(struct plog *, int64_t now_ms, struct writeback_chunk *out);
 /* What is left of it: at a roll, a close, and when nobody has written for a while. */
 must_check enum err plog_release_prealloc(struct plog *);
 /* At a start: what a process that died could not give back, in any segment. */

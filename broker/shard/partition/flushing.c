@@ -461,28 +461,29 @@ void flushing_note_closed(struct partition *p, enum kerr why)
 
 /* ---- write-back ------------------------------------------------------------------------------ */
 
-static void take_stale_pages(struct partition *p, struct writeback_chunk *out)
+static void take_stale_pages(struct partition *p, int64_t now_ms, struct writeback_chunk *out)
 {
 	struct shard *s = p->shard;
 	int64_t window = partition_is_leader(p) ? s->dynamic.leader_cache_bytes
 						: s->dynamic.follower_cache_bytes;
 
 	if (window > 0 && s->env->files->evict)
-		(void)plog_take_stale(p->log, i64_max(window, WINDOW_BYTES_MIN),
-				      env_mono_ms(s->env), out);
+		(void)plog_take_stale(p->log, i64_max(window, WINDOW_BYTES_MIN), now_ms, out);
 }
 
 /* The job waits when the device's queue is full: more of them would take every thread. */
 static void start_piece(struct partition *p)
 {
 	struct writeback_job *j = &p->shard->write_back[p->dir];
+	int64_t now_ms;
 
 	if (j->p || plog_is_lent(p->log))
 		return;
+	now_ms = env_mono_ms(p->shard->env);
 	j->piece.file = j->stale.file = NULL;
 	if (!plog_flushes(p->log))
-		(void)plog_take_chunk(p->log, &j->piece);
-	take_stale_pages(p, &j->stale);
+		(void)plog_take_chunk(p->log, now_ms, &j->piece);
+	take_stale_pages(p, now_ms, &j->stale);
 	if (!j->piece.file && !j->stale.file)
 		return;
 	j->job = (struct job){ .work = piece_work, .done = piece_done };

@@ -15,7 +15,7 @@ struct shard;
 
 void flushing_init(struct shard *);
 /* After an append: begins a round when flush.ack, flush.messages, flush.ms or a roll asks for one.
- * Without one a log that grows fast sends a piece on its way, which promises nothing
+ * Without one it may start the write-back of a piece, which promises nothing
  * (prealloc.h).  Also releases old pages (page_cache.h). */
 void flushing_due(struct partition *);
 bool flushing_is_over(const struct partition *); /* nobody waits for the device */

@@ -57,16 +57,57 @@ TEST(what_a_fast_log_has_written_is_sent_once_in_whole_pieces)
 
 	open_fast(&k);
 	while (sent < 3 * piece_bytes && !test_failed()) {
-		if (plog_take_chunk(k.l, &piece)) {
+		if (plog_take_chunk(k.l, 0, &piece)) {
 			EXPECT_EQ(piece.at, sent);
 			sent += piece.n;
 			file_put(piece.file);
 		}
 		EXPECT_EQ(sent, plog_bytes(k.l) / piece_bytes * piece_bytes);
-		EXPECT(!plog_take_chunk(k.l, &piece));
+		EXPECT(!plog_take_chunk(k.l, 0, &piece));
 		EXPECT_OK(append_fast(&k));
 	}
 	kit_fini(&k);
+}
+
+/* Appends 6 MiB, and returns the most bytes that ever waited for their write-back. */
+static int64_t measure_unsent(struct kit *k, int64_t step_ms, int64_t piece_bytes)
+{
+	struct writeback_chunk piece;
+	int64_t sent = 0, most = 0;
+
+	k->o.config.segment_bytes = 1 << 30;
+	EXPECT_OK(kit_open(k));
+	for (int64_t i = 0; plog_bytes(k->l) < 6 << 20 && !test_failed(); i++) {
+		k->now_ms += step_ms;
+		EXPECT_OK(kit_append_one(k, k->end, 20, 100, k->now_ms));
+		if (plog_take_chunk(k->l, i * step_ms, &piece)) {
+			EXPECT_EQ(piece.at, sent);
+			EXPECT_EQ(piece.n, piece_bytes);
+			sent += piece.n;
+			file_put(piece.file);
+		}
+		EXPECT(sent <= plog_bytes(k->l));
+		most = i64_max(most, plog_bytes(k->l) - sent);
+	}
+	return most;
+}
+
+TEST(the_size_of_pieces_follows_the_rate_and_limits_dirty_pages)
+{
+	static const struct {
+		bool preallocates;
+		int64_t step_ms, piece_bytes;
+	} cases[] = { { false, 10, 256 << 10 }, { true, 10, 256 << 10 }, { false, 0, 2 << 20 } };
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		struct kit k;
+
+		kit_init(&k, 5);
+		k.o.config.preallocate = cases[i].preallocates;
+		EXPECT(measure_unsent(&k, cases[i].step_ms, cases[i].piece_bytes) <
+		       2 * cases[i].piece_bytes);
+		kit_fini(&k);
+	}
 }
 
 TEST(slow_and_small_logs_ask_for_nothing)
@@ -85,7 +126,7 @@ TEST(slow_and_small_logs_ask_for_nothing)
 	for (int i = 0; i < 200; i++)
 		EXPECT_OK(append_fast(&k));
 	EXPECT_EQ(k.fs.reserves, 0);
-	EXPECT(!plog_take_chunk(k.l, &(struct writeback_chunk){ 0 }));
+	EXPECT(!plog_take_chunk(k.l, 0, &(struct writeback_chunk){ 0 }));
 	kit_fini(&k);
 }
 
