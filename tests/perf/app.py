@@ -28,10 +28,10 @@ KINDS = ("weir", "released", "kafka", "floor")
 # The parts that write gigabytes come late, because the disk stays slow for a while.
 PARTS = {"cost": parts.compare_cost, "shapes": parts.compare_shapes, "partitions": parts.compare_partitions,
          "journal": parts.compare_journal, "chart": parts.write_chart, "rate": parts.compare_rate,
-         "bulk": parts.compare_bulk, "distance": parts.compare_distance}
+         "sustained": parts.compare_sustained, "bulk": parts.compare_bulk, "distance": parts.compare_distance}
 # A saturated disk delays Kafka's controller for seconds, which must not move leaders.
 NO_FAILOVER = {"broker.session.timeout.ms": 30000, "controller.quorum.fetch.timeout.ms": 10000}
-PARTS_WITHOUT_KAFKA = {"partitions", "journal", "distance"}
+PARTS_WITHOUT_KAFKA = {"partitions", "journal", "sustained", "distance"}
 
 
 def parse_options() -> argparse.Namespace:

@@ -18,6 +18,7 @@ from peers import KAFKA_VERSION, Failed, Peer, Settings, Weir, wait_until_quiet
 
 LOADS = (Keyed(4, 2000), Keyed(4, 20000), Keyed(100, 10000))
 P99_LIMIT_MS = 100
+SUSTAINED_FACTOR = 30    # times a round's length; by default that writes 3 GB
 MIN_PAUSE_US, MAX_PAUSE_US = 250, 20000    # a very short pause costs more CPU time than it saves
 CPU, P50, MEMORY = Target(0.5, RELEASED), Target(1, RELEASED), Target(100)
 WITHOUT_KAFKA = (WEIR, RELEASED, FLOOR)
@@ -124,6 +125,12 @@ def compare_rate(run: Run) -> None:
         print_row(f"**{producers} producers**: highest rate with p99 under {P99_LIMIT_MS} ms, records/s",
                   {name: [{"rate": rates[name]} for rates in searches] for name in run.peers}, "rate",
                   Target(2, RELEASED, is_minimum=True), Target(5, KAFKA, is_minimum=True))
+
+
+def compare_sustained(run: Run) -> None:
+    """The files of a short round are deleted before the kernel writes them to the disk."""
+    long_run = replace(run, seconds=SUSTAINED_FACTOR * run.seconds)
+    print_cost(f"{LOADS[1]}, for {long_run.seconds:g} s", long_run.compare_load(LOADS[1], WITHOUT_KAFKA))
 
 
 def write_chart(run: Run) -> None:
