@@ -76,7 +76,7 @@ int remote_cut_lower_offset(struct cluster_probe *truncated, struct cluster_prob
 	struct probed_partition of = { .topic = topic, .number = remote->partition };
 
 	while (cut->offset > remote->start) {
-		struct fetch_response_partition ours, theirs;
+		struct fetch_response_partition ours = { 0 }, theirs = { 0 };
 		int64_t end = cut->offset, first;
 		int code;
 
