@@ -11,6 +11,7 @@
  * follower or a producer of one partition costs no mail between threads. */
 #pragma once
 #include "broker/client/req.h"
+#include "broker/core/request/shard_affinity.h"
 #include "broker/core/request/slow_log.h"
 
 /* Those of one shard. */
@@ -79,8 +80,7 @@ struct client {
 	struct timer throttle;      /* a quota is used up: until then it is not read */
 	int64_t throttled_until_ms; /* 0: it is not held back */
 	int64_t counted_until_ms;   /* that it is, in numbers */
-	struct shard *owner;        /* of the partitions in its last requests, when there is one */
-	int32_t n_owned;            /* requests in a row that were all for `owner` */
+	struct shard_affinity affinity;
 	struct shard *move_to;      /* while MOVING */
 	int32_t fetch_session_id;   /* the last that it used; 0: none */
 	struct fetch_session *moving_session; /* that session, between two shards */
@@ -127,7 +127,7 @@ void client_tell_refused(const struct req *, enum err why);
 /* Closes connections that asked nothing for connections.max.idle.ms (client_idle.c). */
 void client_idle_start(struct clients *);
 void client_idle_stop(struct clients *);
-/* All of this request's partitions belong to `owner`. */
+/* The request has partitions on `owner`.  Call it for all of its shards, or for none. */
 void client_note_owner(struct req *, struct shard *owner);
 /* Moves the client to client->move_to; nothing of it may be in flight. */
 void client_move(struct client *);

@@ -1,14 +1,11 @@
-/* client_move.c - a connection goes to the shard that owns what it asks for.
+/* client_move.c - a connection moves to the shard that owns its partitions.
  *
- *   client_note_owner   each produce, fetch, heartbeat or commit that one shard alone answers
- *   MOVE_AFTER in a row -> MOVING: pump starts nothing until all is answered
+ *   client_note_owner   for each produce, fetch, heartbeat or commit
+ *   a long run (shard_affinity.h) -> MOVING: pump starts nothing until all is answered
  *   client_move -> peers->move -> moved, on the other shard's thread */
 #include "broker/client/quota/charge.h"
 #include "broker/client/request_meter.h"
 #include "broker/authn/authn.h"
-
-/* Enough to know a habit; a client of many partitions never has such a row. */
-#define MOVE_AFTER 8 /* requests in a row */
 
 static void moved(void *arg, struct conn *);
 
@@ -18,11 +15,7 @@ void client_note_owner(struct req *q, struct shard *owner)
 
 	if (!c || c->state >= CLIENT_MOVING)
 		return;
-	if (owner != c->owner) {
-		c->owner = owner;
-		c->n_owned = 0;
-	}
-	if (++c->n_owned >= MOVE_AFTER && owner != q->shard) {
+	if (shard_affinity_note_request(&c->affinity, owner->id) && owner != q->shard) {
 		c->move_to = owner;
 		client_turn(c, CLIENT_MOVING);
 	}
@@ -55,7 +48,6 @@ static void moved(void *arg, struct conn *conn)
 	(void)conn;
 	client_turn(c, CLIENT_AT_HOME);
 	c->home->table->arrive(c);
-	c->n_owned = 0;
 	c->home->bytes += c->bytes + c->reserved_bytes;
 	metric_add(&c->home->shard->counts.connections, 1);
 	list_push_back(&c->home->all, &c->node);

@@ -152,17 +152,13 @@ static struct str records_of(const struct produce_request_partition *p)
 			     p->records.n > 0 ? (size_t)p->records.n : 0 };
 }
 
-/* All calls are counted before the first is sent: one to our own shard is answered inside
- * call_send. */
+/* A call is counted before it is sent: one to our own shard may return inside call_send. */
 static void send_calls(struct req *q)
 {
 	const struct produce_request *in = q->in;
 	struct produce_work *w = q->work;
 	struct broker *b = q->shard->broker;
-	int n_calls = 0;
 
-	for (int i = 0; i < b->n_shards; i++)
-		n_calls += w->calls[i].n > 0;
 	for (int i = 0; i < b->n_shards; i++) {
 		struct append_call *c = &w->calls[i];
 		if (c->n == 0)
@@ -179,8 +175,7 @@ static void send_calls(struct req *q)
 		c->is_throttled = &q->is_throttled;
 		c->arg = q;
 		w->n_out++;
-		if (n_calls == 1)
-			client_note_owner(q, b->shards[i]);
+		client_note_owner(q, b->shards[i]);
 		call_send(&c->call);
 	}
 }
