@@ -10,7 +10,6 @@
 #include "broker/log/holes.h"
 #include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
-#include "common/base/crc32c.h"
 #include "common/base/prefetch.h"
 
 #define IOV_BATCHES 128 /* of one writev, header and body each */
@@ -273,7 +272,7 @@ static int64_t choose_jitter_ms(const struct plog *l, int64_t base)
 
 	if (l->config.segment_jitter_ms <= 0)
 		return 0;
-	prng_seed(&prng, (uint64_t)crc32c(0, l->dir, strlen(l->dir)) << 32 ^ (uint64_t)base);
+	prng_seed(&prng, (uint64_t)l->dir_hash << 32 ^ (uint64_t)base);
 	return (int64_t)prng_below(&prng, (uint64_t)l->config.segment_jitter_ms);
 }
 

@@ -2,6 +2,7 @@
 #include "broker/log/append.h"
 #include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
+#include "common/base/crc32c.h"
 
 /* An idle partition costs at most 4 KiB, of which this is the smaller part, and no descriptor. */
 _Static_assert(sizeof(struct plog) + sizeof(struct segment) <= 896, "struct plog has grown");
@@ -20,6 +21,7 @@ enum err plog_open(struct env *env, const struct plog_options *o, struct plog **
 	*rec = (struct plog_recovery){ .corrupt_offset = -1 };
 	l = mem_alloc(sizeof(*l) + dir_n);
 	memcpy(l->dir, o->dir, dir_n);
+	l->dir_hash = crc32c(0, l->dir, dir_n - 1);
 	l->home = (struct segment_home){ .env = env, .dir = l->dir, .n_open = &l->files.n };
 	list_init(&l->files.node);
 	l->config = o->config;

@@ -2,7 +2,6 @@
 #include "broker/log/dir_listing.h"
 #include "broker/log/journal/append_buffer.h"
 #include "broker/log/state.h"
-#include "common/base/crc32c.h"
 #include "common/base/mark.h"
 
 #define STRETCH_MIN (INT64_C(1) << 20)
@@ -96,7 +95,7 @@ enum err plog_reserve_blocks(struct plog *l, int64_t bytes)
  * all due at once. */
 static int64_t find_small_pieces_end(const struct plog *l, int64_t bytes)
 {
-	int64_t lag = crc32c(0, l->dir, strlen(l->dir)) % SMALL_PIECE_BYTES;
+	int64_t lag = l->dir_hash % SMALL_PIECE_BYTES;
 
 	return (bytes - lag) / SMALL_PIECE_BYTES * SMALL_PIECE_BYTES;
 }

@@ -63,6 +63,7 @@ struct plog {
 	int32_t n, cap;
 	int64_t start, end, recovery_point;
 	enum plog_failure failed;
+	uint32_t dir_hash; /* staggers the rolls and write-back of similar logs */
 
 	struct segment_writer writer;
 	struct prealloc room;

@@ -4,6 +4,8 @@
 #include "tests/lib/test.h"
 #include "tests/unit/log/logkit.h"
 
+#include <stdio.h>
+
 /* On the disk, and in no file. */
 static int64_t spare(const struct kit *k)
 {
@@ -108,6 +110,24 @@ TEST(the_size_of_pieces_follows_the_rate_and_limits_dirty_pages)
 		       2 * cases[i].piece_bytes);
 		kit_fini(&k);
 	}
+}
+
+TEST(logs_that_grow_alike_start_their_write_back_at_different_times)
+{
+	int n_by_quarter[4] = { 0 };
+
+	for (int i = 0; i < 16; i++) {
+		char dir[64];
+		struct kit k;
+
+		kit_init(&k, 5);
+		snprintf(dir, sizeof(dir), KIT_DIR "%d", i);
+		k.o.dir = dir;
+		n_by_quarter[measure_unsent(&k, 10, 256 << 10) / (64 << 10) % 4]++;
+		kit_fini(&k);
+	}
+	for (size_t i = 0; i < ARRAY_LEN(n_by_quarter); i++)
+		EXPECT(n_by_quarter[i] > 0);
 }
 
 TEST(slow_and_small_logs_ask_for_nothing)
