@@ -31,7 +31,7 @@ PARTS = {"cost": parts.compare_cost, "shapes": parts.compare_shapes, "partitions
          "sustained": parts.compare_sustained, "bulk": parts.compare_bulk, "distance": parts.compare_distance}
 # A saturated disk delays Kafka's controller for seconds, which must not move leaders.
 NO_FAILOVER = {"broker.session.timeout.ms": 30000, "controller.quorum.fetch.timeout.ms": 10000}
-PARTS_WITHOUT_KAFKA = {"partitions", "journal", "sustained", "distance"}
+PARTS_WITHOUT_KAFKA = {"partitions", "journal", "distance"}
 
 
 def parse_options() -> argparse.Namespace:

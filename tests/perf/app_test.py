@@ -34,9 +34,10 @@ def repeated_searches_change_the_order() -> None:
     def passes(name: str, _rate: int) -> bool:
         order.append(name)
         return True
-    rates = dict.fromkeys("ab", search.MAX_RATE)
-    expect_eq(search.repeat_search(rates, passes, 3), 3 * [rates], "results")
-    expect_eq("".join(order), "abbaab", "order")
+    rates = dict.fromkeys("abcd", search.MAX_RATE)
+    counts = {"a": 3, "b": 3, "c": 1, "d": 0}
+    expect_eq(search.repeat_search(rates, passes, counts), {name: n * [rates[name]] for name, n in counts.items()}, "results")
+    expect_eq("".join(order), "abcbaab", "order")
 
 
 @test

@@ -18,7 +18,7 @@ from peers import KAFKA_VERSION, Failed, Peer, Settings, Weir, wait_until_quiet
 
 LOADS = (Keyed(4, 2000), Keyed(4, 20000), Keyed(100, 10000))
 P99_LIMIT_MS = 100
-SUSTAINED_FACTOR = 30    # times a round's length; by default that writes 3 GB
+SUSTAINED_FACTOR = 30    # times a round's length; by default that writes 3 GB at 20,000 records/s
 MIN_PAUSE_US, MAX_PAUSE_US = 250, 20000    # a very short pause costs more CPU time than it saves
 CPU, P50, MEMORY = Target(0.5, RELEASED), Target(1, RELEASED), Target(100)
 WITHOUT_KAFKA = (WEIR, RELEASED, FLOOR)
@@ -116,21 +116,27 @@ def confirm_cost(run: Run, load: Keyed) -> None:
     compare_pausing_floor(run, load, rounds)
 
 
-def compare_rate(run: Run) -> None:
+def search_rates(run: Run, n_searches: Mapping[str, int]) -> None:
     def passes(producers: int, name: str, rate: int) -> bool:
         return get_p99(run.measure_step(name, Keyed(producers, rate))) < P99_LIMIT_MS
     first_rates = {name: {KAFKA: 4000, FLOOR: 64000}.get(name, 32000) for name in run.peers}
     for producers in (4, 100):
-        searches = search.repeat_search(first_rates, functools.partial(passes, producers), run.rounds)
-        print_row(f"**{producers} producers**: highest rate with p99 under {P99_LIMIT_MS} ms, records/s",
-                  {name: [{"rate": rates[name]} for rates in searches] for name in run.peers}, "rate",
+        found = search.repeat_search(first_rates, functools.partial(passes, producers), n_searches)
+        print_row(f"**{producers} producers**: highest rate with p99 under {P99_LIMIT_MS} ms for {run.seconds:g} s, records/s",
+                  {name: [{"rate": rate} for rate in rates] for name, rates in found.items()}, "rate",
                   Target(2, RELEASED, is_minimum=True), Target(5, KAFKA, is_minimum=True))
 
 
+def compare_rate(run: Run) -> None:
+    """Bursts: the files of a short round are deleted before the kernel writes them to the disk."""
+    search_rates(run, dict.fromkeys(SYSTEMS, run.rounds))
+
+
 def compare_sustained(run: Run) -> None:
-    """The files of a short round are deleted before the kernel writes them to the disk."""
-    long_run = replace(run, seconds=SUSTAINED_FACTOR * run.seconds)
-    print_cost(f"{LOADS[1]}, for {long_run.seconds:g} s", long_run.compare_load(LOADS[1], WITHOUT_KAFKA))
+    """A step gets no second round, which could miss the kernel's write-back. Kafka gets one search, to save time.
+    The floor does not pace its write-back, so it is no lower bound here."""
+    long_run = replace(run, seconds=SUSTAINED_FACTOR * run.seconds, rounds=1)
+    search_rates(long_run, {WEIR: run.rounds, RELEASED: run.rounds, KAFKA: 1, FLOOR: 0})
 
 
 def write_chart(run: Run) -> None:

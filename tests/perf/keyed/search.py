@@ -19,7 +19,13 @@ def find_highest_rates(first_rates: Mapping[str, int], passes: Callable[[str, in
     return passed
 
 
-def repeat_search(first_rates: Mapping[str, int], passes: Callable[[str, int], bool], times: int) -> list[dict[str, int]]:
+def repeat_search(first_rates: Mapping[str, int], passes: Callable[[str, int], bool],
+                  n_searches: Mapping[str, int]) -> dict[str, list[int]]:
     """One stall can halve the result of a search. Every other search reverses the order of the systems."""
-    orders = first_rates, dict(reversed(list(first_rates.items())))
-    return [find_highest_rates(orders[i % 2], passes) for i in range(times)]
+    found: dict[str, list[int]] = {name: [] for name in first_rates}
+    for i in range(max(n_searches.values())):
+        order = reversed(found) if i % 2 else found
+        starts = {name: first_rates[name] for name in order if i < n_searches[name]}
+        for name, rate in find_highest_rates(starts, passes).items():
+            found[name].append(rate)
+    return found
