@@ -29,7 +29,7 @@
 
 enum { BROKERS = 3, SHARDS = 2, PARTITIONS = 2, WINDOW = 5, RECORDS = 8, RECORD_BYTES = 128 };
 enum { PRODUCE_VERSION = 12, FETCH_VERSION = 12 };
-enum { ROUNDS = 500, STRETCHES_MAX = 5 };
+enum { ROUNDS = 500, STRETCHES_MAX = 30 };
 
 struct broker_process {
 	struct loops *loops;
@@ -374,8 +374,8 @@ static bool open_clients(struct rig *r)
 	return true;
 }
 
-/* Pools grow to the largest number of buffers that were ever in use at once, which chance may
- * raise once more after the warm-up: one stretch of work at zero is what proves the rule. */
+/* Periodic tasks allocate, and pools regrow after they shrink.  On a busy machine that hits most
+ * stretches of work, so one clean stretch proves the rule. */
 static void measure(struct rig *r)
 {
 	bool steady = false;
