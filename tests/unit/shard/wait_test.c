@@ -126,3 +126,31 @@ TEST(lost_leadership_answers_everybody_once)
 	EXPECT(list_empty(&r.p.waits));
 	end(&r);
 }
+
+static void ignore_timer(void *arg)
+{
+	(void)arg;
+}
+
+TEST(fetches_set_no_timer_on_a_stopped_shard)
+{
+	struct rig r;
+
+	begin(&r);
+	list_init(&r.shard.hw_lagging);
+	list_init(&r.shard.throttled);
+	list_init(&r.p.hw_lagging);
+	list_init(&r.p.throttled);
+	timer_init(&r.shard.hw_timer, ignore_timer, NULL);
+	timer_init(&r.shard.throttle_timer, ignore_timer, NULL);
+	for (int is_stopping = 0; is_stopping < 2; is_stopping++) {
+		r.shard.is_stopping = is_stopping;
+		shard_note_hw(&r.shard, &r.p.hw_lagging);
+		shard_note_throttled(&r.shard, &r.p.throttled, 1000);
+		EXPECT_EQ(r.shard.hw_timer.set, !is_stopping);
+		EXPECT_EQ(r.shard.throttle_timer.set, !is_stopping);
+		timer_clear(r.shard.env, &r.shard.hw_timer);
+		timer_clear(r.shard.env, &r.shard.throttle_timer);
+	}
+	end(&r);
+}
