@@ -50,6 +50,7 @@ struct loop {
 	struct iovec iov[IOV_MAX_OUT];
 	_Atomic int n_conns; /* read by listeners of other loops */
 	bool stop;
+	bool has_ended; /* no timer fires any more, and `timers` may point to freed ones */
 	struct mail stop_mail;
 };
 

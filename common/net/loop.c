@@ -157,8 +157,10 @@ void loops_stop(struct loops *g)
 static void settle(struct loops *g)
 {
 	bool ran = true;
-	for (int i = 0; i < g->n; i++)
+	for (int i = 0; i < g->n; i++) {
 		atomic_store(&g->v[i]->owner, (uintptr_t)pthread_self());
+		g->v[i]->has_ended = true;
+	}
 	for (int round = 0; ran && round < SETTLE_ROUNDS; round++) {
 		iopool_settle(g->pool);
 		ran = false;
@@ -263,6 +265,7 @@ static enum err loop_new(struct loops *g, int id, uint64_t seed, struct loop **o
 /* Leaves the buf pool and the struct to loops_free. */
 static void loop_free(struct loop *l)
 {
+	l->has_ended = true; /* also if it never ran */
 	listeners_fini(l);
 	conns_fini(l);
 	if (l->base)
@@ -447,23 +450,23 @@ static int64_t loop_wall_ms(struct env *e)
 	return (int64_t)t.tv_sec * 1000 + t.tv_nsec / 1000000;
 }
 
+static void loop_timer_clear(struct env *e, struct timer *t)
+{
+	struct loop *l = loop_of(e);
+	if (t->set && !l->has_ended)
+		heap_remove(&l->timers, &t->node);
+	t->set = false;
+}
+
 static void loop_timer_set(struct env *e, struct timer *t, int64_t at_us)
 {
 	struct loop *l = loop_of(e);
 	ASSERT(t->fn);
-	if (t->set)
-		heap_remove(&l->timers, &t->node);
+	loop_timer_clear(e, t);
 	t->set = true;
 	t->at_us = at_us;
-	heap_push(&l->timers, &t->node, at_us);
-}
-
-static void loop_timer_clear(struct env *e, struct timer *t)
-{
-	if (!t->set)
-		return;
-	t->set = false;
-	heap_remove(&loop_of(e)->timers, &t->node);
+	if (!l->has_ended)
+		heap_push(&l->timers, &t->node, at_us);
 }
 
 /* One look at the clock per turn. */

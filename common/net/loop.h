@@ -32,6 +32,7 @@ must_check enum err loops_new(const struct loops_options *, struct loops **out);
 void loops_free(struct loops *);
 struct env *loops_env(struct loops *, int actor);
 /* Returns when actor 0 has stopped (env->ops->stop or loops_stop), the others have been stopped,
- * all jobs have run and the mail still on its way has been delivered, on the calling thread. */
+ * all jobs have run and the mail still on its way has been delivered, on the calling thread.
+ * Afterwards a timer may be freed while it is set. */
 void loops_run(struct loops *);
 void loops_stop(struct loops *); /* any thread; all actors leave after their turn */

@@ -185,6 +185,44 @@ TEST(a_timer_of_300_us_is_not_rounded_to_a_millisecond)
 	loops_free(g);
 }
 
+static void fail_if_fired(void *arg)
+{
+	(void)arg;
+	FAIL("a timer fired");
+}
+
+static struct timer *start_distant_timer(struct env *env)
+{
+	struct timer *t = mem_alloc(sizeof(*t));
+	timer_init(t, fail_if_fired, NULL);
+	timer_after_ms(env, t, 3600000);
+	return t;
+}
+
+/* Removing the first timer of a heap moves the others. */
+TEST(a_loop_that_has_ended_touches_no_timer_of_a_freed_owner)
+{
+	struct loops *g = one_actor();
+	struct env *env = loops_env(g, 0);
+	struct timer *first = start_distant_timer(env), *others[2], before[2];
+	others[0] = start_distant_timer(env);
+	loops_stop(g);
+	loops_run(g);
+	others[1] = start_distant_timer(env);
+	for (int i = 0; i < 2; i++)
+		before[i] = *others[i];
+	timer_clear(env, first);
+	EXPECT(!first->set);
+	for (int i = 0; i < 2; i++) {
+		EXPECT_EQ(others[i]->node.at, before[i].node.at);
+		mem_free(others[i]);
+	}
+	timer_after_ms(env, first, 0);
+	EXPECT(first->set);
+	mem_free(first);
+	loops_free(g);
+}
+
 /* ---- mail between actors --------------------------------------------------------------------- */
 
 struct ball {
