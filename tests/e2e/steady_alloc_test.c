@@ -1,7 +1,7 @@
 /* A whole cluster in one process, so that one counter sees every allocation: a controller, three
  * brokers of two shards, two partitions on three replicas.  In a steady state produce with acks=all
  * (one in flight and five), the followers' replication, long polls and reads from the page cache
- * take nothing from the heap beyond what the same cluster takes when it is idle. */
+ * take nothing from the heap. */
 #include <arpa/inet.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -29,7 +29,7 @@
 
 enum { BROKERS = 3, SHARDS = 2, PARTITIONS = 2, WINDOW = 5, RECORDS = 8, RECORD_BYTES = 128 };
 enum { PRODUCE_VERSION = 12, FETCH_VERSION = 12 };
-enum { ROUNDS = 500, STRETCHES_MAX = 30 };
+enum { WARM_UP_ROUNDS = 500, CLEAN_ROUNDS = 125, ROUNDS_MAX = 8000 };
 
 struct broker_process {
 	struct loops *loops;
@@ -355,14 +355,6 @@ static bool work(struct rig *r, int rounds)
 	return true;
 }
 
-static uint64_t calls_while_idle(int64_t us)
-{
-	uint64_t before = mem_calls();
-
-	usleep((useconds_t)us);
-	return mem_calls() - before;
-}
-
 static bool open_clients(struct rig *r)
 {
 	for (int32_t p = 0; p < PARTITIONS; p++) {
@@ -374,30 +366,25 @@ static bool open_clients(struct rig *r)
 	return true;
 }
 
-/* Periodic tasks allocate, and pools regrow after they shrink.  On a busy machine that hits most
- * stretches of work, so one clean stretch proves the rule. */
+/* Periodic tasks allocate, and pools regrow after they shrink.  So the test waits for a run of
+ * 2,000 requests without any allocation, which is short enough to fit between those tasks. */
 static void measure(struct rig *r)
 {
-	bool steady = false;
+	int n_rounds = 0, n_clean = 0;
+	uint64_t before;
 
 	build_batch(r);
-	if (!open_clients(r) || !work(r, ROUNDS))
+	if (!open_clients(r) || !work(r, WARM_UP_ROUNDS))
 		return;
-	for (int i = 0; i < STRETCHES_MAX && !steady; i++) {
-		int64_t took_us = now_us();
-		uint64_t busy = mem_calls(), idle;
-		if (!work(r, ROUNDS))
-			return;
-		busy = mem_calls() - busy;
-		took_us = now_us() - took_us;
-		idle = calls_while_idle(took_us);
-		printf("     %d produces and %d fetches in %lld ms: %llu allocations; idle: %llu\n",
-		       ROUNDS * PARTITIONS * (1 + WINDOW), ROUNDS * PARTITIONS * 2,
-		       (long long)took_us / 1000, (unsigned long long)busy,
-		       (unsigned long long)idle);
-		steady = busy <= idle;
+	before = mem_calls();
+	for (; n_rounds < ROUNDS_MAX && n_clean < CLEAN_ROUNDS && work(r, 1); n_rounds++) {
+		uint64_t after = mem_calls();
+
+		n_clean = after == before ? n_clean + 1 : 0;
+		before = after;
 	}
-	EXPECT(steady);
+	printf("     the last %d of %d rounds had no allocation\n", n_clean, n_rounds);
+	EXPECT_EQ(n_clean, CLEAN_ROUNDS);
 }
 
 TEST(a_steady_state_takes_nothing_from_the_heap)
