@@ -184,11 +184,15 @@ def a_cut_names_each_loss_and_each_comparison_that_it_could_not_make():
         source.wait_uploaded("t", 101)
         source.wait_uploaded("t", 1, partition=1)
         copy.weir("topics", "trim", "t-0", "--before", "70", "--yes")
-        mirror.run(copy, "reverse", "m", "--yes", code=UNSAFE,
-                   says=("t-0: the truncation", "t-1: the truncation", "offsets 50 to 69 are removed", "offset 50 are not compared"))
+        warnings = ("t-0: the truncation", "t-1: the truncation", "offsets 50 to 69 are removed", "offset 50 are not compared")
+        mirror.run(copy, "reverse", "m", "--yes", code=UNSAFE, says=warnings)
         copy.weir("acls", "allow", "ANONYMOUS", "describe,describe-configs,alter,alter-configs,delete,write", "topics/t")
         wait_for(lambda: copy.weir("mirror", "reverse", "m", "--dry-run", check=False).returncode == DENIED, 30, "the denial")
         mirror.run(copy, "reverse", "m", "--yes", "--accept-loss", code=DENIED, says="right to READ")
+        copy.weir("acls", "allow", "ANONYMOUS", "read", "topics/t")
+        wait_for(lambda: copy.weir("mirror", "reverse", "m", "--dry-run", check=False).returncode == 0, 30, "the right")
+        text = mirror.run(copy, "reverse", "m", "--yes", "--accept-loss")
+        expect_eq([text.count(warning) for warning in warnings], [1] * len(warnings), f"times that each is printed in {text}")
 
 
 @test

@@ -184,7 +184,7 @@ static int lower_truncation(const struct mirror_state *m, struct cluster_pair *c
 		return code;
 	t->reports[p] = lowered = memcpy(arena_must(&m->cli->mem, sizeof(*r)), r, sizeof(*r));
 	lowered->truncate_offset = cut.offset;
-	remote_cut_print_warnings(&cut, t->name, p);
+	remote_cut_print_warnings(m->cli, NULL, &cut, t->name, p);
 	return CLI_OK;
 }
 
@@ -276,7 +276,7 @@ static int check_remote_logs(const struct mirror_state *m, const Weir__AlterMirr
 			const Weir__MirrorPartitionOrder *p = order->partitions[k];
 
 			if (p->has_truncate_offset &&
-			    trash_promise_check_remote(m->cli, m->view.image, t, p->partition,
+			    trash_promise_check_remote(m->cli, NULL, m->view.image, t, p->partition,
 						       p->truncate_offset))
 				code = CLI_UNSAFE;
 		}

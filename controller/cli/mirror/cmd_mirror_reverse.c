@@ -50,7 +50,7 @@ static int refresh_plan(struct reversal *r)
 	if ((code = mirror_state_reload(&r->here)) ||
 	    (code = mirror_state_require_record(&r->here)) || (code = load_source(r)))
 		return code;
-	return reverse_plan_make(&r->plan, &r->here, &r->there);
+	return reverse_plan_make(&r->plan, &r->here, &r->there, &r->shown_cautions);
 }
 
 static int open_source(struct reversal *r)

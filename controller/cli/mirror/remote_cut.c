@@ -4,7 +4,6 @@
 #include "common/wire/kerr.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #define FETCH_WAIT_MS 500
 #define RETRY_MS 100
@@ -98,18 +97,27 @@ int remote_cut_lower_offset(struct cluster_probe *truncated, struct cluster_prob
 	return CLI_OK;
 }
 
-void remote_cut_print_warnings(const struct remote_cut *cut, const char *topic, int32_t partition)
+void remote_cut_print_warnings(struct cli *cli, struct map *shown, const struct remote_cut *cut,
+			       const char *topic, int32_t partition)
 {
-	if (cut->n_uncopyable > 0)
-		fprintf(stderr,
-			"warning: %s-%d: offsets %" PRId64 " to %" PRId64
+	struct str text;
+
+	if (cut->n_uncopyable > 0) {
+		text = arena_printf(
+			&cli->mem,
+			"%s-%d: offsets %" PRId64 " to %" PRId64
 			" are removed with a transaction that ends differently, and cannot be "
-			"copied again: the other cluster has deleted them\n",
+			"copied again: the other cluster has deleted them",
 			topic, partition, cut->offset, cut->offset + cut->n_uncopyable - 1);
-	if (cut->is_uncompared)
-		fprintf(stderr,
-			"warning: %s-%d: transactions that span offset %" PRId64
+		warnings_print_new(cli, shown, text);
+	}
+	if (cut->is_uncompared) {
+		text = arena_printf(
+			&cli->mem,
+			"%s-%d: transactions that span offset %" PRId64
 			" are not compared, because the other cluster has deleted the records "
-			"before it; read_committed may show their old outcome\n",
+			"before it; read_committed may show their old outcome",
 			topic, partition, cut->offset);
+		warnings_print_new(cli, shown, text);
+	}
 }

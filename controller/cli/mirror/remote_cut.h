@@ -5,6 +5,7 @@
 #pragma once
 #include "common/meta/remote_log.h"
 #include "controller/cli/mirror/cluster_probe.h"
+#include "controller/cli/mirror/warnings.h"
 
 bool remote_cut_keeps_objects(const struct remote_log *, int64_t offset); /* the log may be NULL */
 
@@ -19,4 +20,5 @@ struct remote_cut {
 must_check int remote_cut_lower_offset(struct cluster_probe *truncated,
 				       struct cluster_probe *followed, struct str topic,
 				       const struct remote_log *, struct remote_cut *);
-void remote_cut_print_warnings(const struct remote_cut *, const char *topic, int32_t partition);
+void remote_cut_print_warnings(struct cli *, struct map *shown, const struct remote_cut *,
+			       const char *topic, int32_t partition);

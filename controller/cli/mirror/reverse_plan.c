@@ -87,11 +87,12 @@ static int check_opposite_mirror(const struct reverse_plan *plan)
 }
 
 int reverse_plan_make(struct reverse_plan *plan, const struct mirror_state *here,
-		      const struct mirror_state *there)
+		      const struct mirror_state *there, struct map *shown_warnings)
 {
 	int code = CLI_OK;
 
-	*plan = (struct reverse_plan){ here->cli, here, there, .n_topics = here->n_topics };
+	*plan = (struct reverse_plan){ here->cli, shown_warnings, here, there,
+				       .n_topics = here->n_topics };
 	plan->topics =
 		arena_must(&plan->cli->mem, sizeof(*plan->topics) * (size_t)plan->n_topics + 1);
 	for (int i = 0; !code && i < plan->n_topics; i++) {
@@ -238,7 +239,7 @@ static int lower_truncation(struct reverse_plan *plan, struct reversed_topic *t,
 	if ((code = remote_cut_lower_offset(&there->probe, &here->probe, t->there->name, remote,
 					    &cut)))
 		return code;
-	remote_cut_print_warnings(&cut, t->here->name, p);
+	remote_cut_print_warnings(plan->cli, plan->shown_warnings, &cut, t->here->name, p);
 	n_more = at->common_end - i64_max(cut.offset, remote->start);
 	at->common_end = cut.offset;
 	at->set_aside += n_more;
@@ -256,8 +257,9 @@ static int plan_remote_cuts(struct reverse_plan *plan, struct compared_side *her
 		for (int32_t p = 0; t->partitions && p < t->there->n_partitions; p++) {
 			if ((code = lower_truncation(plan, t, p, here, there)))
 				return code;
-			if (trash_promise_check_remote(plan->cli, plan->there->view.image, t->there,
-						       p, t->partitions[p].common_end))
+			if (trash_promise_check_remote(plan->cli, plan->shown_warnings,
+						       plan->there->view.image, t->there, p,
+						       t->partitions[p].common_end))
 				refusal = CLI_UNSAFE;
 		}
 	return refusal;

@@ -29,6 +29,7 @@ struct reversed_topic {
 
 struct reverse_plan { /* valid until one of the two states is reloaded */
 	struct cli *cli;
+	struct map *shown_warnings; /* warnings.h */
 	const struct mirror_state *here, *there;
 	struct reversed_topic *topics;
 	int n_topics;
@@ -37,7 +38,7 @@ struct reverse_plan { /* valid until one of the two states is reloaded */
 
 /* Refuses what would be unsafe, such as a reversal in the wrong direction. */
 must_check int reverse_plan_make(struct reverse_plan *, const struct mirror_state *here,
-				 const struct mirror_state *there);
+				 const struct mirror_state *there, struct map *shown_warnings);
 /* Finds the offsets from which the source's logs differ from this cluster's. */
 must_check int reverse_plan_compare_logs(struct reverse_plan *);
 int reverse_plan_count(const struct reverse_plan *, enum reverse_step);

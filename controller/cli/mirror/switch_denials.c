@@ -1,10 +1,7 @@
 #include "controller/cli/mirror/switch_denials.h"
 
-#include "common/base/crc32c.h"
-#include "controller/cli/base/out.h"
+#include "controller/cli/mirror/warnings.h"
 #include "controller/cli/model/acls.h"
-
-#include <stdio.h>
 
 #define DENIALS_NAMED 20
 
@@ -17,16 +14,6 @@ static bool stops_producers(const struct mirror_state *m, const struct acl *a)
 		if (acl_applies(a, m->topics[i].image->name))
 			return true;
 	return a->type == ACL_TRANSACTIONAL_ID && m->record && m->record->copies_acls;
-}
-
-static void warn_once(struct cli *cli, struct map *shown, struct str text)
-{
-	uint32_t key = crc32c(0, text.at, text.n);
-
-	if (map_find(shown, key))
-		return;
-	map_put(shown, key, shown);
-	fprintf(stderr, "warning: %s\n", text_of_user_str(cli, text));
 }
 
 static struct str describe_denial(struct cli *cli, const struct acl *a)
@@ -49,8 +36,9 @@ void switch_print_denials(const struct mirror_state *m, struct map *shown)
 
 	for (int32_t i = 0; i < meta_rows_n(acls) && n <= DENIALS_NAMED; i++)
 		if (stops_producers(m, acl_at(acls, i)))
-			warn_once(m->cli, shown,
-				  n++ < DENIALS_NAMED
-					  ? describe_denial(m->cli, acl_at(acls, i))
-					  : STR("more ACLs deny writes here; see: weir acls list"));
+			warnings_print_new(
+				m->cli, shown,
+				n++ < DENIALS_NAMED
+					? describe_denial(m->cli, acl_at(acls, i))
+					: STR("more ACLs deny writes here; see: weir acls list"));
 }

@@ -1,9 +1,9 @@
 /* switch_wait.c - see switch_wait.h. */
 #include "controller/cli/mirror/switch_wait.h"
 
-#include "common/base/crc32c.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/mirror/switch_denials.h"
+#include "controller/cli/mirror/warnings.h"
 #include "controller/cli/model/tiered.h"
 
 #include <stdio.h>
@@ -42,13 +42,9 @@ void switch_print_cautions(const struct mirror_state *m, struct map *shown)
 	for (int32_t i = 0; m->manager && i < m->manager->n_notes; i++) {
 		struct str text = m->manager->notes[i].text;
 		int kind = (uint8_t)m->manager->notes[i].kind;
-		uint32_t key = crc32c(0, text.at, text.n);
 
-		if (kind == MIRROR_NOTE_NOT_COPIED || kind == MIRROR_NOTE_WAITING ||
-		    map_find(shown, key))
-			continue;
-		map_put(shown, key, shown);
-		fprintf(stderr, "warning: %s\n", text_of_user_str(m->cli, text));
+		if (kind != MIRROR_NOTE_NOT_COPIED && kind != MIRROR_NOTE_WAITING)
+			warnings_print_new(m->cli, shown, text);
 	}
 }
 

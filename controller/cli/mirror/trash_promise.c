@@ -117,7 +117,7 @@ bool trash_promise_shortens_remote(const struct image *image, const struct image
 	return remote && remote->n_segments > 0 && offset < remote->end;
 }
 
-int trash_promise_check_remote(struct cli *cli, const struct image *image,
+int trash_promise_check_remote(struct cli *cli, struct map *shown, const struct image *image,
 			       const struct image_topic *t, int32_t partition, int64_t offset)
 {
 	const struct remote_log *remote = remote_log_find(image, t->id, partition);
@@ -136,6 +136,6 @@ int trash_promise_check_remote(struct cli *cli, const struct image *image,
 			cli, CLI_UNSAFE,
 			"%s. Save them with weir backup if you need them, then add --accept-loss",
 			loss.at);
-	fprintf(stderr, "warning: %s\n", loss.at);
+	warnings_print_new(cli, shown, loss);
 	return CLI_OK;
 }

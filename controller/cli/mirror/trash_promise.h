@@ -1,6 +1,7 @@
 /* trash_promise.h - whether a cluster's trash will keep the records that an order truncates. */
 #pragma once
 #include "controller/cli/mirror/mirror_state.h"
+#include "controller/cli/mirror/warnings.h"
 
 struct trash_promise {
 	const struct mirror_state *cluster;
@@ -17,6 +18,6 @@ bool trash_promise_shortens_remote(const struct image *, const struct image_topi
 				   int32_t partition, int64_t offset);
 /* The trash keeps only local records, so a truncation at `offset` that shortens a remote log needs
  * --accept-loss.  An exit code; with that flag or --dry-run it only warns. */
-must_check int trash_promise_check_remote(struct cli *, const struct image *,
+must_check int trash_promise_check_remote(struct cli *, struct map *shown, const struct image *,
 					  const struct image_topic *, int32_t partition,
 					  int64_t offset);
