@@ -90,7 +90,7 @@ def compare_pausing_floor(run: Run, load: Keyed, rounds: Rounds) -> None:
     pause_us = min(MAX_PAUSE_US, round(1000 * (statistics.median(p50s[0]) - statistics.median(p50s[1])) / 4))
     if pause_us >= MIN_PAUSE_US:
         with Floor(pause_us=pause_us) as floor:
-            rounds = {**rounds, FLOOR: [run.measure_round(floor, load)]}
+            rounds = replace(run, peers={**run.peers, FLOOR: floor}).compare_load(load, WITHOUT_KAFKA)
         print_row(f"CPU per record if the floor pauses {pause_us:,} us after each turn, us", rounds, "server_us", CPU)
         print_row("end-to-end p50 then, ms", rounds, "p50_ms", P50)
 
