@@ -133,9 +133,11 @@ def a_damaged_segment_is_not_uploaded():
         c.weir("configs", "set", "topics/t", "remote.storage.enable=true")
         wait_log(c, "is damaged or unreadable")
         expect(join_files(c.list_objects(".log")) == first.read_bytes(), "the store is not the intact segment")
+        wait_log(c, "still has corrupt records")    # until then, the scrub may rename the segment
         c.weir("topics", "trim", "t", "--before", str(int(third.stem)), "--yes")
         c.wait_uploaded("t", 30)
         wait_for(lambda: not second.exists(), 30, "the damaged segment to go")
+        expect("segment was repaired" not in c.log_text(1), "a segment without an intact copy counts as repaired")
 
 
 @test

@@ -327,8 +327,12 @@ static void end_exchange(struct exchange_run *x, enum err e)
 	r->is_busy = false;
 	r->is_exchanged = e == ERR_OK;
 	if (e == ERR_OK) {
-		p->shard->scrubber.n_mended++;
-		log_warn("scrub", "the corrupt segment was repaired: check its disk",
+		bool is_repaired = r->s->n_lost == 0;
+
+		p->shard->scrubber.n_mended += is_repaired;
+		log_warn("scrub",
+			 is_repaired ? "the corrupt segment was repaired: check its disk"
+				     : "the segment still has corrupt records: check its disk",
 			 F_Z("partition", p->dir_name), F_I64("segment", r->s->base),
 			 F_I64("places", r->s->n_mended), F_I64("lost", r->s->n_lost));
 	}
