@@ -246,9 +246,10 @@ struct peers_ops {
 	 * their actors are blocked, and new ones until a call with false.  Repeat it while the
 	 * listening actor may be blocked. */
 	void (*reject_all)(struct env *, const void *arg, bool);
-	/* Descriptors in use, about, and with how many callers are turned away; NULL: there is no
-	 * limit. */
-	void (*room)(struct env *, int64_t *used, int64_t *used_max);
+	/* The process's open descriptors, and the number at which it rejects clients.  Both are
+	 * NULL if there is no limit. */
+	int64_t (*count_descriptors)(void);
+	int64_t (*get_descriptor_limit)(void);
 	/* Never fails at once: a refusal arrives as down (ERR_REFUSED, ERR_TIMEOUT, ERR_NOT_FOUND
 	 * for a name that has no address).  Frames sent before up are kept until then. */
 	struct conn *(*dial)(struct env *, const struct peer_addr *, const struct conn_events *,

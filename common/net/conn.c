@@ -12,6 +12,7 @@
  * What the event loop watches is recomputed from the state in one place, conn_want; what is due at
  * the end of the turn is found on the loop's `turn` list (at_turn_end).  The struct outlives its
  * closing until the end of the turn, so that callers up the stack may look at its state. */
+#include "common/net/descriptors.h"
 #include "common/net/tls.h"
 #include "common/base/log.h"
 #include <arpa/inet.h>
@@ -529,7 +530,8 @@ const struct peers_ops net_peers = {
 	.unlisten = listener_close,
 	.listen_for_peers = listener_for_peers,
 	.reject_all = net_reject_all,
-	.room = listener_room,
+	.count_descriptors = descriptors_count_open,
+	.get_descriptor_limit = listener_get_descriptor_limit,
 	.dial = dial_conn,
 	.bind = net_bind,
 	.bind_bytes = net_bind_bytes,

@@ -143,7 +143,7 @@ enum err listener_open(struct env *, const struct peer_addr *,
 		       void (*accept)(void *arg, struct env *, struct conn *), void *arg,
 		       struct listener **out, int32_t *port);
 void listener_for_peers(struct listener *);
-void listener_room(struct env *, int64_t *used, int64_t *used_max);
+int64_t listener_get_descriptor_limit(void);
 void listener_close(struct listener *);
 void listeners_fini(struct loop *);
 /* addr.c */

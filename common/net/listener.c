@@ -214,15 +214,9 @@ static bool is_reserved(const struct listener *l, int fd)
 	return fd >= first_reserved(l->is_for_peers);
 }
 
-/* The lowest free number: what lies above it is little. */
-void listener_room(struct env *env, int64_t *used, int64_t *used_max)
+int64_t listener_get_descriptor_limit(void)
 {
-	int fd = fcntl(STDERR_FILENO, F_DUPFD_CLOEXEC, 0);
-	(void)env;
-	*used_max = first_reserved(false);
-	*used = fd >= 0 ? fd : errno == EMFILE ? *used_max : 0;
-	if (fd >= 0)
-		close(fd);
+	return first_reserved(false);
 }
 
 static void turn_away(struct listener *l, int fd)

@@ -70,8 +70,10 @@ void process_metrics(struct writer *w, struct env *env, int64_t started_ms)
 	struct prom_labels none = { 0 };
 	int64_t v[FIELDS], used = 0, used_max = 0;
 
-	if (env->peers->room)
-		env->peers->room(env, &used, &used_max);
+	if (env->peers->count_descriptors) {
+		used = env->peers->count_descriptors();
+		used_max = env->peers->get_descriptor_limit();
+	}
 	prom_one(w, "process_open_fds", "gauge",
 		 "Approximate number of open files and connections.", used);
 	prom_one(w, "process_max_fds", "gauge",

@@ -105,19 +105,27 @@ def a_new_leader_writes_its_epoch_only_with_the_first_record():
 
 
 @test
-def few_descriptors_are_told_before_anything_fails():
+def health_warns_of_few_descriptors_whichever_numbers_are_free():
     with Cluster(brokers=1) as c:
         limit_files(c)
 
-        def door():
+        def read_finding():
             found = c.json("cluster", "health", check=False)["findings"]
             return next((f["detail"] for f in found if f["check"] == "connections"), "")
-        expect_eq(door(), "", "what health says of connections")
-        callers = [socket.create_connection(("127.0.0.1", c.brokers[1]["port"])) for _ in range(LIMIT - 22 - open_files(c))]
-        wait_for(lambda: "will soon reject connections" in door(), 10, "health to say so")
-        for s in callers:
+
+        def is_reported():
+            return f"will soon reject connections, {open_files(c)} of" in read_finding()
+        expect_eq(read_finding(), "", "the finding on connections")
+        clients = [socket.create_connection(("127.0.0.1", c.brokers[1]["port"])) for _ in range(LIMIT - 20 - open_files(c))]
+        wait_for(is_reported, 10, "the warning")
+        for s in clients[:2]:
+            s.shutdown(socket.SHUT_WR)
+            s.settimeout(60)
+            expect_eq(s.recv(1), b"", "the end of the connection")
+        wait_for(is_reported, 10, "the warning after the oldest connections have closed")
+        for s in clients:
             s.close()
-        wait_for(lambda: not door(), 10, "health to be content again")
+        wait_for(lambda: not read_finding(), 10, "the warning to end")
         expect_eq(c.log_text(1).count("few file descriptors are left"), 1, "warnings")
         expect("file descriptors are free again" in c.log_text(1), "the log does not say that it is over")
 

@@ -93,9 +93,10 @@ void condition_fill(struct condition *c, struct broker *b, struct arena *mem)
 		fill_dir(&c->dir[i], &b->dirs->v[i], atomic_load(&b->free_bytes_min),
 			 env_wall_ms(env));
 	}
-	if (env->peers->room) {
+	if (env->peers->count_descriptors) {
 		c->message.has_files = c->message.has_files_max = true;
-		env->peers->room(env, &c->message.files, &c->message.files_max);
+		c->message.files = env->peers->count_descriptors();
+		c->message.files_max = env->peers->get_descriptor_limit();
 		note_room(b, c->message.files, c->message.files_max);
 	}
 	c->message.has_uncompacted = true;

@@ -36,13 +36,12 @@ static void trim_work(struct job *);
 static void trim_done(struct job *);
 static void give_up(struct broker *);
 
-/* Half of the descriptors that there are for files and callers together. */
+/* Half of the descriptors that files and clients share. */
 static int32_t files_max(const struct shard *s)
 {
-	int64_t used, max = 0;
+	const struct peers_ops *peers = s->env->peers;
+	int64_t max = peers->get_descriptor_limit ? peers->get_descriptor_limit() : 0;
 
-	if (s->env->peers->room)
-		s->env->peers->room(s->env, &used, &max);
 	return (int32_t)i64_min(max / 2 / i32_max(1, s->broker->n_shards), FILES_SHARD_MAX);
 }
 
