@@ -134,10 +134,13 @@ def a_damaged_segment_is_not_uploaded():
         wait_log(c, "is damaged or unreadable")
         expect(join_files(c.list_objects(".log")) == first.read_bytes(), "the store is not the intact segment")
         wait_log(c, "still has corrupt records")    # until then, the scrub may rename the segment
+        wait_for(lambda: "has damaged" in c.weir("cluster", "check", check=False).stdout, 30, "health to report the damage")
         c.weir("topics", "trim", "t", "--before", str(int(third.stem)), "--yes")
         c.wait_uploaded("t", 30)
         wait_for(lambda: not second.exists(), 30, "the damaged segment to go")
         expect("segment was repaired" not in c.log_text(1), "a segment without an intact copy counts as repaired")
+        wait_for(lambda: "has damaged" not in c.weir("cluster", "check", check=False).stdout, 30, "health to see the trim")
+        expect("has repaired" not in c.weir("cluster", "check", check=False).stdout, "health counts a repair")
 
 
 @test
