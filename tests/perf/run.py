@@ -28,6 +28,7 @@ from dataclasses import replace
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 from lib.audit import DATA, enable_audit
 from lib.cluster import BUILD, Cluster, Failed, wait_for
+from machine_cpu import read_busy_cpu_s
 from weir_bench import ONE_IN_FLIGHT, Load
 
 TICK = os.sysconf("SC_CLK_TCK")
@@ -49,13 +50,6 @@ def server_cpu_s(c):
             fields = f.read().rsplit(")", 1)[1].split()
         total += int(fields[11]) + int(fields[12])
     return total / TICK
-
-
-def machine_cpu_s():
-    """All that is not idle, waiting for the disk or taken by the host: the kernel's write-back, too."""
-    with open("/proc/stat") as f:
-        user, nice, system, _, _, irq, softirq = map(int, f.readline().split()[1:8])
-    return (user + nice + system + irq + softirq) / TICK
 
 
 def load(c, topic, how):
@@ -132,10 +126,10 @@ def weir_turn(c, how, partitions=6, begins_all=False, **conf):
     c.create("turn", partitions=partitions, min_insync_replicas=2, file_delete_delay_ms=0, **conf)
     if begins_all:
         begin_all(c, partitions)
-    before = machine_cpu_s()
+    before = read_busy_cpu_s()
     got = load(c, "turn", how)
     os.sync()
-    got["machine_ns"] = (machine_cpu_s() - before) * 1e9 / max(1, got["total_bytes"])
+    got["machine_ns"] = (read_busy_cpu_s() - before) * 1e9 / max(1, got["total_bytes"])
     c.weir("topics", "delete", "turn", "--yes")
     wait_for(lambda: not count_files(c), 120, "the topic's files to be gone")
     return got

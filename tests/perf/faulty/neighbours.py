@@ -14,6 +14,7 @@ from faulty.loads import run_bench, start_bench, use_cpu
 from faulty.machine import inject_fault, repeat_in_background
 from lib import live
 from lib.cluster import expect
+from machine_cpu import read_busy_cpu_s
 from method import WEIR, format_number
 from peers import NODES
 from weir_bench import Load
@@ -53,11 +54,6 @@ def sample_shards(cluster):
         stats = {task: opened.enter_context(open(f"{task}/stat", "rb")) for task in list_shards(cluster)}
         with repeat_in_background(lambda: samples.update(map(find_wait, stats, stats.values())), SAMPLE_EVERY_S):
             yield samples
-
-
-def read_busy_cpu_s():
-    user, nice, system, _, _, irq, softirq = map(int, Path("/proc/stat").read_text().split()[1:8])
-    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
 
 
 def count_disk_reads(cluster):

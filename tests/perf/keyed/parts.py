@@ -56,7 +56,7 @@ class Run:
         got = self.measure_round(self.peers[name], load)
         if got and got["p50_ms"] < P99_LIMIT_MS <= got["p99_ms"] and self.rounds > 1:
             got = min(got, self.measure_round(self.peers[name], load), key=get_p99)
-        log_progress(f"{name}, {load}: p99_ms={get_p99(got):g}")
+        log_progress(f"{name}, {load}: p99_ms={get_p99(got):g} stolen_cores={got.get('stolen_cores', math.nan):.2f}")
         return got
 
 

@@ -5,10 +5,12 @@ import os
 import resource
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
 from keyed.loads import Bulk, Keyed
+from machine_cpu import read_stolen_cpu_s
 from method import Figures
 from peers import NODES, Peer, Settings, wait_for, wait_until_quiet
 from weir_bench import Load
@@ -67,7 +69,9 @@ def measure_load(peer: Peer, topic: str, load: Keyed | Bulk, seconds: float) -> 
     for broker in brokers:
         (broker / "clear_refs").write_text("5")    # resets VmHWM
     switches, client_s, server_s = read_switches(peer), read_client_cpu_s(), peer.cpu_s()
-    got = load.run(peer, topic, min(2, seconds / 3), seconds)
+    stolen_s, start = read_stolen_cpu_s(), time.monotonic()
+    got = dict(load.run(peer, topic, min(2, seconds / 3), seconds))
+    got["stolen_cores"] = (read_stolen_cpu_s() - stolen_s) / (time.monotonic() - start)
     totals = {"server_us": (peer.cpu_s() - server_s) * 1e6, "client_us": (read_client_cpu_s() - client_s) * 1e6,
               "switches": sum(max(0, n - switches.get(thread, 0)) for thread, n in read_switches(peer).items())}
     # Only the floor has shared memory: its ring, which stands in for the page cache.
