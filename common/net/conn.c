@@ -12,7 +12,7 @@
  * What the event loop watches is recomputed from the state in one place, conn_want; what is due at
  * the end of the turn is found on the loop's `turn` list (at_turn_end).  The struct outlives its
  * closing until the end of the turn, so that callers up the stack may look at its state. */
-#include "common/net/descriptors.h"
+#include "common/env/descriptors.h"
 #include "common/net/tls.h"
 #include "common/base/log.h"
 #include <arpa/inet.h>

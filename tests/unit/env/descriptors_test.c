@@ -1,4 +1,4 @@
-#include "common/net/descriptors.h"
+#include "common/env/descriptors.h"
 
 #include <stdlib.h>
 #include <unistd.h>

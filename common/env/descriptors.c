@@ -1,5 +1,5 @@
 /* descriptors.c - see descriptors.h. */
-#include "common/net/descriptors.h"
+#include "common/env/descriptors.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
