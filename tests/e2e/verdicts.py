@@ -152,9 +152,11 @@ def faults_that_leave_the_isrs_whole_reach_the_verdicts():
 
         c.kill(102)
         c.kill(103)
-        wait_for(lambda: read_health(c)["controller"] < 0, 30, "the quorum to be lost")
+        # Controller 101 may win an election between the kills, before any broker knows of it.
+        survivor = ("--controller", c.nodes[101]["address"], "--timeout", "3")
+        wait_for(lambda: c.json("cluster", "health", *survivor, check=False)["controller"] < 0, 30, "the quorum to be lost")
         for line in ("leaders balance --dry-run", "topics find"):
-            expect_eq(read_code(*line.split(), "--controller", c.nodes[101]["address"], "--timeout", "3"), 3, line)
+            expect_eq(read_code(*line.split(), *survivor), 3, line)
 
 
 @test
