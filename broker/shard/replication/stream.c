@@ -204,6 +204,7 @@ static void send_members(struct stream *t, int64_t now_us)
 		return;
 	}
 	timer_clear(env, &t->pace_timer);
+	stream_add_due_commits(t, now_us);
 	while (!list_empty(&t->unsent) && t->pace.n_in_flight < STREAM_IN_FLIGHT_MAX)
 		send_some_members(t, now_us);
 }

@@ -1,8 +1,10 @@
 #include "broker/shard/replication/stream_priv.h"
 #include "broker/shard/serve/read.h"
 
-/* A high watermark travels with its partition's next records, or alone after this time. */
+/* A high watermark travels with its partition's next records, or after this time at the latest. */
 #define COMMIT_WAIT_MS 25
+/* In this last part of that time, a request for other partitions takes it along. */
+#define COMMIT_EARLY_DIVISOR 3
 
 struct stream_member *stream_find_member(const struct partition *p, int32_t follower)
 {
@@ -21,10 +23,15 @@ void stream_schedule_send(struct stream *t)
 	nudge_send(t->shard->env, &t->shard->streams.send);
 }
 
-void stream_queue_member(struct stream_member *m)
+static void mark_unsent(struct stream_member *m)
 {
 	list_remove(&m->in_queue);
 	list_push_back(&m->stream->unsent, &m->in_queue);
+}
+
+void stream_queue_member(struct stream_member *m)
+{
+	mark_unsent(m);
 	stream_schedule_send(m->stream);
 }
 
@@ -51,6 +58,17 @@ void stream_note_commit(struct partition *p)
 			timer_after_ms(p->shard->env, &m->stream->commit_timer,
 				       get_commit_wait_ms(p->shard));
 	}
+}
+
+void stream_add_due_commits(struct stream *t, int64_t now_us)
+{
+	int64_t early_us = get_commit_wait_ms(t->shard) * 1000 / COMMIT_EARLY_DIVISOR;
+
+	if (!t->commit_timer.set || now_us < t->commit_timer.at_us - early_us)
+		return;
+	timer_clear(t->shard->env, &t->commit_timer);
+	LIST_FOR (m, &t->committed, struct stream_member, in_queue)
+		mark_unsent(m);
 }
 
 void stream_pause_member(struct stream_member *m)

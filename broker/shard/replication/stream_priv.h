@@ -39,4 +39,6 @@ struct stream *stream_demand(struct shard *, int32_t follower);
 void stream_schedule_send(struct stream *);
 struct stream_member *stream_find_member(const struct partition *, int32_t follower);
 void stream_queue_member(struct stream_member *);
+/* Before a request: queues the high watermarks that would soon need a request of their own. */
+void stream_add_due_commits(struct stream *, int64_t now_us);
 void stream_pause_member(struct stream_member *);

@@ -19,6 +19,8 @@ mutant a_stream_hides_the_log_start broker/shard/partition_listeners.c \
 	's/\.range_changed = stream_pause_partition,//'
 by scene/a_stream_brings_the_watermark_to_idle_followers
 mutant a_stream_hides_the_watermark broker/shard/partition/partition_step.c 's/stream_note_commit\(p\);//'
+by scene/a_watermark_shares_the_request_of_another_partition
+mutant a_watermark_always_travels_alone broker/shard/replication/stream.c 's/stream_add_due_commits\(t, now_us\);//'
 by scene/a_sparse_consumer_is_woken_from_every_shard
 mutant a_commit_wakes_no_sparse_consumer broker/shard/serve/read_watch.c \
 	's/why == READ_MOVED \|\| why == READ_LOST/why == READ_LOST/'

@@ -74,6 +74,29 @@ static void a_stream_brings_the_watermark_to_idle_followers(struct stage *s)
 		expect(s, watermark(s, follower) == end_offset(s, X), "the new high watermark");
 }
 
+/* Without another request, the high watermark leaves when the stream's timer expires. */
+static void a_watermark_shares_the_request_of_another_partition(struct stage *s)
+{
+	const struct stream_member *m;
+	int64_t expiry_us;
+	int neighbour;
+
+	open_stage(s, &(struct staging){ .min_isr = 2, .partitions = SIM_PARTITIONS_MAX });
+	produce_until_streamed(s);
+	m = find_member(s, Y);
+	neighbour = m->p->shard->broker->n_shards; /* the next partition of the same shard */
+	for (int i = 0; i < WARM_UP_RECORDS_MAX; i++)
+		(void)acked_in(s, "W", neighbour);
+	pass_ms(s, PROMPT_MS);
+	hold_fetches(s);
+	acked(s, "M", ALL);
+	expect(s, m->stream->commit_timer.set, "the high watermark to wait");
+	expiry_us = m->stream->commit_timer.at_us;
+	while (watermark(s, Y) < end_offset(s, X) && s->cluster->world->now_us < expiry_us)
+		(void)acked_in(s, "N", neighbour);
+	expect(s, s->cluster->world->now_us < expiry_us, "it to arrive before the timer expires");
+}
+
 static bool has_other_token(const struct stage *s, const char *unused)
 {
 	(void)unused;
@@ -266,6 +289,8 @@ const struct scene stream_scenes[] = {
 	{ "streamed_records_commit_without_fetches", streamed_records_commit_without_fetches },
 	{ "a_stream_brings_the_watermark_to_idle_followers",
 	  a_stream_brings_the_watermark_to_idle_followers },
+	{ "a_watermark_shares_the_request_of_another_partition",
+	  a_watermark_shares_the_request_of_another_partition },
 	{ "a_stream_response_for_an_earlier_token_is_ignored",
 	  a_stream_response_for_an_earlier_token_is_ignored },
 	{ "a_follower_refuses_a_stale_token_or_a_gap", a_follower_refuses_a_stale_token_or_a_gap },
