@@ -50,6 +50,15 @@ def a_verdict_needs_every_round_of_both_systems() -> None:
 
 
 @test
+def a_verdict_says_when_the_host_withheld_the_cores() -> None:
+    def judge(*stolen: float) -> str:
+        rounds = {WEIR: [{"x": 4}], RELEASED: [{"x": 10, "stolen_cores": cores} for cores in stolen], KAFKA: []}
+        return find_verdict(rounds, Target(0.5, RELEASED))
+    expect_eq(judge(0, 0.9, 0.1), "0.40, met", "one disturbed round of three")
+    expect_eq(judge(0, 0.9, 0.7), "0.40, met; UNRELIABLE: the host withheld 0.70 cores", "two of three")
+
+
+@test
 def every_point_lies_inside_the_chart() -> None:
     first = {2000: {"p50_ms": 1.0, "p99_ms": 1.0}}
     for curve in first, {**first, 256000: {"p50_ms": 0.3, "p99_ms": 9000.0}}:

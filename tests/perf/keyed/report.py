@@ -9,6 +9,7 @@ RELEASED = "18147f7f"    # the targets are ratios to this commit
 KAFKA = "Kafka tuned"
 SYSTEMS = (WEIR, RELEASED, KAFKA, FLOOR)
 HEADER = f"| measure | {' | '.join(SYSTEMS)} | target | result |\n{'|---' * (len(SYSTEMS) + 3)}|"
+STOLEN_CORES_MAX = 0.2    # beyond this, turns grow: latency rises, and CPU time per record can even fall
 
 Rounds = Mapping[str, Sequence[Figures]]    # by system
 
@@ -33,6 +34,13 @@ class Target:
         return f"{value:.2f}, {'met' if is_met else 'MISSED'}{floor}"
 
 
+def describe_contention(rounds: Rounds) -> list[str]:
+    """Judges each system by its median round, as the verdicts do."""
+    stolen = max((statistics.median(figures.get("stolen_cores", 0) for figures in own) for own in rounds.values() if own),
+                 default=0)
+    return [f"UNRELIABLE: the host withheld {stolen:.2f} cores"] if stolen > STOLEN_CORES_MAX else []
+
+
 def format_row(label: str, rounds: Rounds, key: str, *targets: Target) -> str:
     """A system with a round that lacks the figure gets no verdict: its other rounds would flatter it."""
     cells, medians = [label], {}
@@ -42,7 +50,8 @@ def format_row(label: str, rounds: Rounds, key: str, *targets: Target) -> str:
         cells.append(format_spread(values) + (f" ({n_failed} failed)" if n_failed else ""))
         if values and not n_failed:
             medians[name] = statistics.median(values)
-    cells += ["; ".join(map(str, targets)), "; ".join(target.judge_medians(medians) for target in targets)]
+    verdicts = [target.judge_medians(medians) for target in targets]
+    cells += ["; ".join(map(str, targets)), "; ".join(verdicts + describe_contention(rounds))]
     return f"| {' | '.join(cells)} |"
 
 
