@@ -5,11 +5,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/base.h"
+#include "common/base/text.h"
 
 /* The kernel assigns the lowest free number, so steps that grow with the number keep the error
  * small in proportion to the count. */
 enum { STEP_DIVISOR = 64 };
+enum { STATUS_BYTES = 1024 }; /* FDSize is among the first lines */
 
 int64_t descriptors_count_open(void)
 {
@@ -20,9 +21,27 @@ int64_t descriptors_count_open(void)
 	return descriptors_estimate_open();
 }
 
+int64_t descriptors_get_bound(void)
+{
+	char text[STATUS_BYTES];
+	int fd = open("/proc/self/status", O_RDONLY | O_CLOEXEC);
+	int64_t limit = getdtablesize(), n_slots;
+	struct str rest, line, key;
+
+	if (fd < 0)
+		return limit;
+	rest = (struct str){ text, (size_t)i64_max(read(fd, text, sizeof(text)), 0) };
+	close(fd);
+	while (str_cut(&rest, '\n', &line) && rest.n > 0) /* the last line may be incomplete */
+		if (str_cut(&line, ':', &key) && str_eq(key, STR("FDSize")) &&
+		    !parse_i64(str_trim(line), &n_slots) && n_slots > 0)
+			return i64_min(n_slots, limit);
+	return limit;
+}
+
 int64_t descriptors_estimate_open(void)
 {
-	int64_t limit = getdtablesize(), n_open = 0;
+	int64_t limit = descriptors_get_bound(), n_open = 0;
 
 	for (int64_t fd = 0; fd < limit;) {
 		int64_t step = i64_min(i64_max(fd / STEP_DIVISOR, 1), limit - fd);

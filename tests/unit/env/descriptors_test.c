@@ -1,6 +1,8 @@
 #include "common/env/descriptors.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "common/base/prng.h"
@@ -14,6 +16,17 @@ static void open_descriptors(int *fds, int n)
 		fds[i] = dup(STDERR_FILENO);
 		EXPECT(fds[i] >= 0);
 	}
+}
+
+TEST(the_bound_follows_the_descriptor_table)
+{
+	int64_t bound = descriptors_get_bound();
+	int fd = fcntl(STDERR_FILENO, F_DUPFD, (int)bound);
+
+	EXPECT(bound < getdtablesize());
+	EXPECT(fd >= bound);
+	EXPECT(descriptors_get_bound() > fd);
+	close(fd);
 }
 
 TEST(descriptors_above_a_closed_one_count)
@@ -46,4 +59,21 @@ TEST(the_estimate_follows_descriptors_that_close_in_any_order)
 		/* Five standard deviations of the sample when half are closed. */
 		EXPECT(llabs(descriptors_estimate_open() - before - n) <= MANY / 5);
 	}
+}
+
+TEST(the_estimate_works_when_no_descriptor_is_left)
+{
+	int fds[FEW], n = 0;
+	struct rlimit before;
+	int64_t estimated;
+
+	EXPECT_EQ(getrlimit(RLIMIT_NOFILE, &before), 0);
+	EXPECT_EQ(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ FEW, before.rlim_max }), 0);
+	while (n < FEW && (fds[n] = dup(STDERR_FILENO)) >= 0)
+		n++;
+	estimated = descriptors_estimate_open();
+	while (n > 0)
+		close(fds[--n]);
+	EXPECT_EQ(setrlimit(RLIMIT_NOFILE, &before), 0);
+	EXPECT_EQ(estimated, FEW);
 }
