@@ -10,7 +10,7 @@ from faulty.machine import HOST, enter_namespaces, mount_disks, repeat_in_backgr
 from faulty.network import FAR_ADDRESS, FAR_VARIABLES, HOST_NAME, OWN_ADDRESS, run_name_server, run_slow_link
 from keyed.floor import Floor
 from keyed.loads import Keyed
-from keyed.rounds import open_topic
+from keyed.rounds import measure_stolen_cores, open_topic
 from method import Figures
 from peers import Peer
 
@@ -47,21 +47,23 @@ def probe_round_trips() -> Iterator[list[float]]:
             yield times
 
 
-def measure_cluster(programs: str | None, is_far: bool, load: Keyed, seconds: float) -> tuple[float, float]:
-    """Returns produce p50 and the link's round trip. Without `programs` the cluster is the floor."""
+def measure_cluster(programs: str | None, is_far: bool, load: Keyed, seconds: float) -> Figures:
+    """Without `programs` the cluster is the floor."""
     with mount_disks(HOST) as disks:
         peer: Peer
         if programs:
             peer = WeirOnDisks(programs, disks, host=HOST_NAME, variables=FAR_VARIABLES if is_far else {})
         else:
             peer = Floor(OWN_ADDRESS, FAR_ADDRESS) if is_far else Floor()
-        with peer, open_topic(peer, load.partitions) as topic, probe_round_trips() as times:
+        with peer, open_topic(peer, load.partitions) as topic, probe_round_trips() as times, measure_stolen_cores() as host:
             p50 = load.run(peer, topic, seconds / 3, seconds)["ack_p50_ms"]
     # The lowest decile, because a probe delays the link's thread: by the median, the floor needs less than a round trip.
-    return p50, sorted(times)[len(times) // 10]
+    return {"p50_ms": p50, "round_trip_ms": sorted(times)[len(times) // 10], **host}
 
 
 def run_round(programs: str | None, load: Keyed, seconds: float) -> Figures:
-    near, _ = measure_cluster(programs, False, load, seconds)
-    far, round_trip = measure_cluster(programs, True, load, seconds)
-    return {"near_ms": near, "far_ms": far, "round_trip_ms": round_trip, "round_trips": (far - near) / round_trip}
+    near = measure_cluster(programs, False, load, seconds)
+    far = measure_cluster(programs, True, load, seconds)
+    return {"near_ms": near["p50_ms"], "far_ms": far["p50_ms"], "round_trip_ms": far["round_trip_ms"],
+            "round_trips": (far["p50_ms"] - near["p50_ms"]) / far["round_trip_ms"],
+            "stolen_cores": max(near["stolen_cores"], far["stolen_cores"])}

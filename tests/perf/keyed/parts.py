@@ -193,7 +193,8 @@ def compare_partitions(run: Run) -> None:
     def measure_both(peer: Peer) -> Figures:
         got = {f"{key}_{n}": value for n in counts
                for key, value in run_round(peer, replace(load, partitions=n), run.seconds).items()}
-        return {**got, "growth": got["server_us_1000"] / got["server_us_100"]}
+        return {**got, "growth": got["server_us_1000"] / got["server_us_100"],
+                "stolen_cores": max(got[f"stolen_cores_{n}"] for n in counts)}
     rounds = run.take_turns(measure_both, (WEIR, FLOOR))
     for n in counts:
         print_row(f"**{load}, {n:,} partitions**: servers' CPU per record, us", rounds, f"server_us_{n}")

@@ -63,20 +63,29 @@ def read_client_cpu_s() -> float:
     return usage.ru_utime + usage.ru_stime
 
 
+@contextlib.contextmanager
+def measure_stolen_cores() -> Iterator[Figures]:
+    """Fills in the figure when the block ends."""
+    host: dict[str, float] = {}
+    stolen_s, start = read_stolen_cpu_s(), time.monotonic()
+    yield host
+    host["stolen_cores"] = (read_stolen_cpu_s() - stolen_s) / (time.monotonic() - start)
+
+
 def measure_load(peer: Peer, topic: str, load: Keyed | Bulk, seconds: float) -> Figures:
     """Costs are those of the client's whole run, divided by all its records. Latencies exclude the warm-up."""
     brokers = [Path(f"/proc/{peer.pids()[node]}") for node in NODES]
     for broker in brokers:
         (broker / "clear_refs").write_text("5")    # resets VmHWM
     switches, client_s, server_s = read_switches(peer), read_client_cpu_s(), peer.cpu_s()
-    stolen_s, start = read_stolen_cpu_s(), time.monotonic()
-    got = dict(load.run(peer, topic, min(2, seconds / 3), seconds))
-    got["stolen_cores"] = (read_stolen_cpu_s() - stolen_s) / (time.monotonic() - start)
+    with measure_stolen_cores() as host:
+        got = load.run(peer, topic, min(2, seconds / 3), seconds)
     totals = {"server_us": (peer.cpu_s() - server_s) * 1e6, "client_us": (read_client_cpu_s() - client_s) * 1e6,
               "switches": sum(max(0, n - switches.get(thread, 0)) for thread, n in read_switches(peer).items())}
     # Only the floor has shared memory: its ring, which stands in for the page cache.
     peak_kib = max(sum_status(b / "status", "VmHWM") - sum_status(b / "status", "RssShmem") for b in brokers)
-    return {**{key: total / got["total_records"] for key, total in totals.items()}, **got, "peak_mb": peak_kib * 1024 / 1e6}
+    return {**{key: total / got["total_records"] for key, total in totals.items()}, **got, **host,
+            "peak_mb": peak_kib * 1024 / 1e6}
 
 
 def run_round(peer: Peer, load: Keyed | Bulk, seconds: float, config: Settings | None = None) -> Figures:
