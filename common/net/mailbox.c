@@ -2,7 +2,8 @@
  *
  * The head has three kinds of value: NULL (awake and empty), mail (newest first), and the address
  * of `asleep` (the consumer is about to block).  Only the push that replaces the mark writes the
- * eventfd, so under load nobody pays for a wake-up. */
+ * eventfd, so a turn costs at most one wake-up.  The mark stays while the consumer handles its
+ * socket events: clearing it earlier saves too few writes to lower the CPU time. */
 #include "common/net/mailbox.h"
 #include <errno.h>
 #include <stdatomic.h>

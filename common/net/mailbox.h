@@ -1,7 +1,7 @@
 /* mailbox.h - how other threads hand mail to an actor: many producers, one consumer, no lock.
  *
  * An intrusive stack with one atomic word as its head.  The consumer says when it is about to
- * sleep; only the push that finds it asleep writes the eventfd, so a busy actor is never woken.
+ * sleep.  Only the first push between that and the next take writes the eventfd.
  * Mail pushed by one thread is taken in the order it was pushed. */
 #pragma once
 #include "common/env/env.h"
