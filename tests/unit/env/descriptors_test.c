@@ -1,14 +1,34 @@
 #include "common/env/descriptors.h"
 
 #include <fcntl.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "common/base/prng.h"
 #include "tests/lib/test.h"
 
 enum { FEW = 50, MANY = 900 }; /* the usual soft limit is 1,024 */
+
+static int highest_probed_fd = -1;
+
+/* Replaces the C library's function in this program, to observe the probes. */
+int fcntl(int fd, int command, ...)
+{
+	long argument = 0;
+	va_list arguments;
+
+	if (command == F_GETFD) {
+		highest_probed_fd = (int)i64_max(highest_probed_fd, fd);
+	} else {
+		va_start(arguments, command);
+		argument = va_arg(arguments, long);
+		va_end(arguments);
+	}
+	return (int)syscall(SYS_fcntl, fd, command, argument);
+}
 
 static void open_descriptors(int *fds, int n)
 {
@@ -27,6 +47,14 @@ TEST(the_bound_follows_the_descriptor_table)
 	EXPECT(fd >= bound);
 	EXPECT(descriptors_get_bound() > fd);
 	close(fd);
+}
+
+TEST(the_estimate_probes_nothing_beyond_the_bound)
+{
+	highest_probed_fd = -1;
+	EXPECT(descriptors_estimate_open() > 0);
+	EXPECT(highest_probed_fd >= STDERR_FILENO);
+	EXPECT(highest_probed_fd < descriptors_get_bound());
 }
 
 TEST(descriptors_above_a_closed_one_count)
