@@ -141,7 +141,8 @@ static void free_disks(void *cluster, void *nemesis)
 		check_dirs(n);
 		count_as_lost(nemesis, i);
 		disk_fill(n->machine->disk, FILL_NONE);
-		if (n->machine->state != MACHINE_UP || n->is_stopping || !has_offline_replica(n))
+		/* A paused broker is restarted too: it would resume with the replica offline. */
+		if (!sim_node_runs(n) || n->is_stopping || !has_offline_replica(n))
 			continue;
 		nemesis_tell(n->machine, "has an offline replica, and is restarted");
 		sim_node_kill(n);
