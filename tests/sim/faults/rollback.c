@@ -173,6 +173,23 @@ static bool do_brokers_know_all(const struct cluster *c)
 	return true;
 }
 
+/* A broker that lacks a log directory is restarted when the directory returns. */
+static bool will_a_broker_keep_running(const struct cluster *c)
+{
+	for (int i = 0; i < c->n_brokers; i++)
+		if (!c->broker[i]->unplugged)
+			return true;
+	return false;
+}
+
+static bool is_ready_for_restore(const struct rollback *r)
+{
+	const struct cluster *c = r->nemesis->cluster;
+
+	return is_quorum_whole(c) &&
+	       (!is_all(r) || (do_brokers_know_all(c) && will_a_broker_keep_running(c)));
+}
+
 static void finish(struct rollback *r)
 {
 	for (int i = r->from; i < r->to; i++)
@@ -241,7 +258,7 @@ static void try_restore(void *arg, void *unused)
 {
 	struct rollback *r = arg;
 	struct cluster *c = r->nemesis->cluster;
-	bool has_changed, is_ready = is_quorum_whole(c) && (!is_all(r) || do_brokers_know_all(c));
+	bool has_changed, is_ready = is_ready_for_restore(r);
 
 	(void)unused;
 	if (r->nemesis->is_over || r->n_polls++ == POLLS_MAX || !do_copies_fit(r, &has_changed)) {
