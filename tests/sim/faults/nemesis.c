@@ -542,7 +542,7 @@ static bool damage_it(struct strike *k)
 	w->is_watched = false;
 	if (!p)
 		return false;
-	if (nemesis_may_lose(k->nemesis, k->node)) {
+	if (nemesis_may_damage(k->nemesis, k->node, p->topic_id, p->number)) {
 		story_tell(w, "---- %s is killed, and a sector of %s %s ----", k->machine->name,
 			   p->dir_name, is_misdirected ? "has another one's bytes" : "is bad");
 		disk_damage(where.file, where.at, where.at + where.n, (uint64_t)k->fault->n,

@@ -65,6 +65,35 @@ bool nemesis_may_lose(struct nemesis *n, const struct sim_node *node)
 	return true;
 }
 
+static bool has_other_eligible_replica(const struct nemesis *n, const struct image_partition *p,
+				       const struct sim_node *node)
+{
+	for (int i = 0; i < n->cluster->n_brokers; i++) {
+		int32_t id = n->cluster->broker[i]->id;
+
+		if (id != node->id && (image_ids_has(&p->isr, id) || image_ids_has(&p->elr, id)) &&
+		    (n->lost_in[i] < 0 || nemesis_has_recovered(n, i)))
+			return true;
+	}
+	return false;
+}
+
+/* A partition that was created while brokers were down may have only one replica in sync.  That
+ * replica leads again after a power failure, but after damage only if an operator elects it. */
+bool nemesis_may_damage(struct nemesis *n, const struct sim_node *node, struct uuid topic_id,
+			int32_t partition)
+{
+	const struct image *im = n->cluster->decided;
+	const struct image_topic *t = im ? image_topic_by_id(im, topic_id) : NULL;
+	const struct image_partition *p = t ? image_partition(t, partition) : NULL;
+
+	if (p && !has_other_eligible_replica(n, p, node)) {
+		n->cluster->n_spared++;
+		return false;
+	}
+	return nemesis_may_lose(n, node);
+}
+
 void nemesis_after(const struct strike *k, happen *fn, void *a, void *b)
 {
 	struct world *w = k->machine->world;

@@ -27,6 +27,9 @@ typedef bool strikes(struct strike *); /* false: it makes no sense now */
 bool nemesis_has_recovered(const struct nemesis *, int i);
 /* May this broker lose records, too?  If so it counts as having lost them. */
 bool nemesis_may_lose(struct nemesis *, const struct sim_node *);
+/* May a sector of this replica be damaged?  If so its broker counts as having lost records. */
+bool nemesis_may_damage(struct nemesis *, const struct sim_node *, struct uuid topic_id,
+			int32_t partition);
 /* Calls fn(a, b) when the fault's time is over. */
 void nemesis_after(const struct strike *, happen *fn, void *a, void *b);
 void nemesis_tell(const struct machine *, const char *what);
