@@ -328,6 +328,24 @@ static void check_marks(struct spot *s)
 
 /* ---- leaders -------------------------------------------------------------------------------- */
 
+/* An unclean leader's log is the truth from now on.  A restore may have lowered its log start to
+ * the batch that fills the offsets before the first one, which has no record for most of them. */
+static void restart_truth(struct spot *s)
+{
+	const struct view *v = s->view;
+	struct truth *truth = s->truth;
+
+	truth->high_watermark = truth->n = truth->local_start = s->p->replica.log_start;
+	truth->log_start = spot_get_start(s);
+	truth->base = i64_min(truth->base, truth->n);
+	if (truth->n - truth->base > truth->cap) /* the last one began far below */
+		truth->base = truth->n;
+	if (v->n_batches > 0 && v->batches[0].epoch == truth->past_epoch &&
+	    v->batches[0].last_offset >= truth->n)
+		truth->base = truth->n = v->batches[0].last_offset + 1;
+	truth->views[s->broker].verified = 0;
+}
+
 static void check_leader(struct spot *s)
 {
 	const struct replica *r = &s->p->replica;
@@ -348,14 +366,8 @@ static void check_leader(struct spot *s)
 			    (long long)v->high_watermark, (long long)r->high_watermark);
 	if (r->leader_epoch > truth->newest_epoch) {
 		truth->newest_epoch = r->leader_epoch;
-		if (s->topic->is_unclean) { /* what this leader has is the truth from now on */
-			truth->high_watermark = truth->n = truth->local_start = r->log_start;
-			truth->log_start = spot_get_start(s);
-			truth->base = i64_min(truth->base, truth->n);
-			if (truth->n - truth->base > truth->cap) /* the last one began far below */
-				truth->base = truth->n;
-			truth->views[s->broker].verified = 0;
-		}
+		if (s->topic->is_unclean)
+			restart_truth(s);
 	}
 	if (r->leader_epoch == truth->newest_epoch && r->log_end < truth->high_watermark &&
 	    !(truth->restored & 1u << s->broker))

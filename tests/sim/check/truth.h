@@ -59,6 +59,7 @@ struct truth {
 	int64_t log_start;      /* likewise; what is below may be gone */
 	int64_t highest_start;  /* the same, but an unclean leader does not lower it */
 	int64_t local_start;    /* as log_start, but of the local tier alone */
+	int32_t past_epoch; /* of the batch that fills the offsets before the first one; or -1 */
 	int32_t newest_epoch;   /* of any leader seen */
 	int8_t leader_of[SIM_EPOCHS_MAX];
 	struct view views[SIM_BROKERS_MAX];

@@ -368,6 +368,11 @@ static bool take_batch(struct consumer *c, int topic, int32_t partition, const s
 	struct record_walk walk;
 	struct record record;
 
+	/* An unclean leader that was restored may serve the batch before the first offset. */
+	if (t->is_unclean && b->leader_epoch == t->truth[partition].past_epoch) {
+		r->offset = i64_max(r->offset, batch_last_offset(b) + 1);
+		return true;
+	}
 	record_walk_init(&walk, b, (const uint8_t *)records.at, records.n);
 	while (record_walk_next(&walk, &record)) {
 		if (record.offset < r->offset)

@@ -190,6 +190,7 @@ static void tell_topic(struct writing *w, struct sim_topic *t)
 		p.leader = -1;
 		p.leader_epoch = p.partition_epoch = (int32_t)past->epoch;
 		apply(w, WEIR__METADATA_RECORD__BODY_PARTITION, &p);
+		t->truth[i].past_epoch = (int32_t)past->epoch;
 		truth_begin(&t->truth[i], past->offset);
 	}
 	tell_configs(w, t);

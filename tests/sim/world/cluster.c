@@ -143,7 +143,7 @@ void cluster_begin_again(struct sim_topic *t, struct uuid id)
 
 static void truth_init(struct truth *truth, bool is_unclean)
 {
-	*truth = (struct truth){ .newest_epoch = -1, .is_unclean = is_unclean };
+	*truth = (struct truth){ .past_epoch = -1, .newest_epoch = -1, .is_unclean = is_unclean };
 	truth->strictest_ms = truth->strictest_bytes = INT64_MAX;
 	memset(truth->leader_of, -1, sizeof(truth->leader_of));
 	map_init(&truth->producers, 1);
