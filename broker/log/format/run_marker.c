@@ -49,11 +49,11 @@ enum err run_marker_write(struct env *env, const char *dir, int64_t broker_epoch
 	enum err e;
 
 	if (!run_marker_works(env))
-		return run_marker_remove(env, dir);
+		return small_file_remove(env, dir, FILE_NAME);
 	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
 	/* Also without an epoch: a copy that is taken now must say that the broker was running. */
 	e = write_marker(env, path, broker_epoch, true);
-	return e && broker_epoch < 0 ? run_marker_remove(env, dir) : e;
+	return e && broker_epoch < 0 ? run_marker_revoke(env, dir) : e;
 }
 
 enum err run_marker_renew(struct env *env, const char *dir)
@@ -99,21 +99,35 @@ enum err run_marker_read(struct env *env, const char *dir, struct run_marker *ou
 	if (e != ERR_OK)
 		return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
 	all = (struct str){ text, n };
+	/* Only a clean stop syncs the marker, so an incomplete one is a running broker's. */
+	if (parse_i64(small_file_value(all, "\"brokerEpoch\""), &epoch) != ERR_OK ||
+	    !str_has_suffix(str_trim(all), STR("}"))) {
+		out->was_running = true;
+		mem_free(text);
+		return ERR_OK;
+	}
 	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
 	out->was_running = str_eq(small_file_value(all, "\"running\""), STR("1"));
 	out->is_copy = uuid_parse(small_file_value(all, "\"file\""), &file) != ERR_OK ||
 		       !uuid_eq(file, file_id(env, path));
 	if (!out->is_copy && !uuid_is_zero(boot) &&
-	    uuid_parse(small_file_value(all, "\"bootId\""), &was) == ERR_OK && uuid_eq(boot, was) &&
-	    parse_i64(small_file_value(all, "\"brokerEpoch\""), &epoch) == ERR_OK)
+	    uuid_parse(small_file_value(all, "\"bootId\""), &was) == ERR_OK && uuid_eq(boot, was))
 		out->broker_epoch = epoch;
 	mem_free(text);
 	return ERR_OK;
 }
 
-enum err run_marker_remove(struct env *env, const char *dir)
+/* The unlink needs no space and no descriptor, so only its failure counts. */
+enum err run_marker_revoke(struct env *env, const char *dir)
 {
-	return small_file_remove(env, dir, FILE_NAME);
+	char path[SMALL_PATH_MAX];
+	struct file *empty;
+	enum err e = small_file_remove(env, dir, FILE_NAME);
+
+	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
+	if (!e && env->files->open(env, path, FILE_WRITE | FILE_CREATE, &empty) == ERR_OK)
+		file_put(empty);
+	return e;
 }
 
 static struct uuid boot_id(struct env *env)

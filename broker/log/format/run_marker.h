@@ -15,9 +15,9 @@
  * Kafka takes every start without a clean shutdown for the latter.  Here a killed broker stays an
  * eligible leader (KIP-966), and only one that lost its power does not.
  *
- * Taken away when the directory fails; it says nothing about damage on the device, which recovery
- * finds (log_recovery.corrupt_offset).  Written without a sync: after a power loss it counts for
- * nothing, whatever is left of it. */
+ * Revoked when the directory fails; it says nothing about damage on the device, which recovery
+ * finds (log_recovery.corrupt_offset).  Written without a sync, so a power loss may tear it.
+ * An empty or torn marker proves nothing, and counts as that of a running broker. */
 #pragma once
 #include "broker/log/format/small_file.h"
 
@@ -26,7 +26,7 @@ bool run_marker_works(struct env *);
 must_check enum err run_marker_write(struct env *, const char *dir, int64_t broker_epoch);
 struct run_marker {
 	int64_t broker_epoch; /* -1: records may be missing */
-	bool was_running;     /* it says so, whichever process wrote it */
+	bool was_running;     /* it says so, whichever process wrote it, or is unreadable */
 	bool is_copy;         /* it was written into another file */
 };
 must_check enum err run_marker_read(struct env *, const char *dir, struct run_marker *);
@@ -34,4 +34,5 @@ must_check enum err run_marker_read(struct env *, const char *dir, struct run_ma
 must_check enum err run_marker_renew(struct env *, const char *dir);
 /* After the clean-shutdown marker was written; durable. */
 void run_marker_stop(struct env *, const char *dir);
-must_check enum err run_marker_remove(struct env *, const char *dir);
+/* Replaces the marker with an empty one, so that a copy of the directory is still recognised. */
+must_check enum err run_marker_revoke(struct env *, const char *dir);

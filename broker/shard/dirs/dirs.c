@@ -151,7 +151,7 @@ static void remove_marker(struct dirs *d, int dir)
 			  "does not create it again; it is offline until it is back and the broker "
 			  "is restarted",
 			  F_Z("path", d->v[dir].path));
-	else if (run_marker_remove(d->env, d->v[dir].path) == ERR_OK)
+	else if (run_marker_revoke(d->env, d->v[dir].path) == ERR_OK)
 		return;
 	log_error("dirs",
 		  "the failure cannot be recorded in this log directory: the broker records it in "
@@ -234,7 +234,7 @@ static enum err write_marker(struct dirs *d, int dir, int64_t broker_epoch)
 	if (atomic_load(&v->marker_removal.is_wanted))
 		return ERR_OK;
 	e = run_marker_write(d->env, v->path, broker_epoch);
-	return atomic_load(&v->marker_removal.is_wanted) ? run_marker_remove(d->env, v->path) : e;
+	return atomic_load(&v->marker_removal.is_wanted) ? run_marker_revoke(d->env, v->path) : e;
 }
 
 void dirs_fill(struct dirs *d, int dir)
@@ -320,7 +320,7 @@ void dirs_renew_marker(struct dirs *d, int dir)
 {
 	if (dirs_any_offline(d) || run_marker_renew(d->env, d->v[dir].path) != ERR_OK)
 		return;
-	if (dirs_any_offline(d) && run_marker_remove(d->env, d->v[dir].path) != ERR_OK)
+	if (dirs_any_offline(d) && run_marker_revoke(d->env, d->v[dir].path) != ERR_OK)
 		dirs_fail(d, dir);
 }
 

@@ -1,4 +1,5 @@
 /* restore.c - a broker comes back from a backup, and the others have more than it. */
+#include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
 #include "tests/sim/faults/restore.h"
 #include "tests/sim/scenes/lib/stage.h"
@@ -28,9 +29,9 @@ static void write_around_a_backup(struct stage *s, int min_isr)
 	wait_watermark(s, Z, 2);
 }
 
-static void a_copy_over_a_stopped_broker_does_not_lead(struct stage *s)
+/* X stops last, so it would be elected if its clean-shutdown marker counted. */
+static void expect_no_leader_after_overlay(struct stage *s)
 {
-	write_around_a_backup(s, 2);
 	stop_node(s, Z);
 	stop_node(s, Y);
 	stop_node(s, X);
@@ -41,6 +42,44 @@ static void a_copy_over_a_stopped_broker_does_not_lead(struct stage *s)
 	start_node(s, Y);
 	start_node(s, Z);
 	expect_everywhere(s, "M1 M2");
+}
+
+static void a_copy_over_a_stopped_broker_does_not_lead(struct stage *s)
+{
+	write_around_a_backup(s, 2);
+	expect_no_leader_after_overlay(s);
+}
+
+/* X is down, and has no valid run marker. */
+static void back_up_and_restart_x(struct stage *s)
+{
+	restore_take_backup(s->cluster, X);
+	wait_leader(s, Y);
+	start_node(s, X);
+	wait_isr(s, "XYZ");
+	acked(s, "M2", ALL);
+	wait_watermark(s, X, 2);
+}
+
+static void a_copy_taken_after_a_power_failure_does_not_lead(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2 });
+	acked(s, "M1", ALL);
+	pass_ms(s, 61000); /* a checkpoint, and a new run marker that is not synced */
+	sim_node_power_off(s->cluster->broker[X]);
+	back_up_and_restart_x(s);
+	expect_no_leader_after_overlay(s);
+}
+
+static void a_copy_of_a_failed_directory_does_not_lead(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2 });
+	acked(s, "M1", ALL);
+	pass_ms(s, 61000); /* a checkpoint */
+	dirs_fail(s->cluster->broker[X]->broker->broker.dirs, 0);
+	pass_ms(s, 1500); /* without a directory, the broker exits */
+	back_up_and_restart_x(s);
+	expect_no_leader_after_overlay(s);
 }
 
 static void a_copy_over_a_killed_broker_does_not_lead(struct stage *s)
@@ -161,6 +200,10 @@ static void two_committed_logs_are_both_kept(struct stage *s)
 const struct scene restore_scenes[] = {
 	{ "a_copy_over_a_stopped_broker_does_not_lead",
 	  a_copy_over_a_stopped_broker_does_not_lead },
+	{ "a_copy_taken_after_a_power_failure_does_not_lead",
+	  a_copy_taken_after_a_power_failure_does_not_lead },
+	{ "a_copy_of_a_failed_directory_does_not_lead",
+	  a_copy_of_a_failed_directory_does_not_lead },
 	{ "a_copy_over_a_killed_broker_does_not_lead", a_copy_over_a_killed_broker_does_not_lead },
 	{ "a_follower_keeps_what_a_rolled_back_leader_lacks",
 	  a_follower_keeps_what_a_rolled_back_leader_lacks },

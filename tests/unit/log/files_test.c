@@ -324,6 +324,48 @@ TEST(the_run_marker_counts_within_one_run_of_the_kernel)
 	fakefs_fini(&fs);
 }
 
+TEST(an_incomplete_run_marker_is_that_of_a_running_broker)
+{
+	static const char old[] = "{\"version\":0,\"brokerEpoch\":7,\"bootId\":\"x\"}\n  ";
+	const size_t n = strlen(old), n_whole = (size_t)(strchr(old, '}') - old) + 1;
+	struct fakefs fs;
+	struct run_marker run;
+
+	fakefs_init(&fs, 1);
+	for (size_t kept = 0; kept <= n; kept++) {
+		for (int has_zeros = 0; has_zeros < 2 && (!has_zeros || kept < n_whole);
+		     has_zeros++) {
+			char text[sizeof(old)] = { 0 };
+
+			memcpy(text, old, kept);
+			fakefs_put(&fs, DIR_PATH "/.weir_running", text,
+				   (int64_t)(has_zeros ? n : kept));
+			EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
+			/* Before 0.3.0, a clean stop left a whole marker without "running". */
+			EXPECT_EQ(run.was_running, kept < n_whole);
+			EXPECT_EQ(run.broker_epoch, -1);
+		}
+	}
+	fakefs_fini(&fs);
+}
+
+TEST(a_revoked_run_marker_counts_as_running_until_a_clean_stop)
+{
+	struct fakefs fs;
+	struct run_marker run;
+
+	fakefs_init(&fs, 1);
+	EXPECT_OK(run_marker_write(&fs.env, DIR_PATH, 17));
+	EXPECT_OK(run_marker_revoke(&fs.env, DIR_PATH));
+	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
+	EXPECT(run.was_running && !run.is_copy);
+	EXPECT_EQ(run.broker_epoch, -1);
+	run_marker_stop(&fs.env, DIR_PATH);
+	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
+	EXPECT(!run.was_running && !run.is_copy);
+	fakefs_fini(&fs);
+}
+
 static void count_dir(void *arg, const char *name)
 {
 	struct str was;
