@@ -6,6 +6,7 @@
 
 #include "broker/log/holes.h"
 #include "broker/log/format/position_file.h"
+#include "broker/log/format/run_marker.h"
 #include "broker/log/format/small_file.h"
 #include "broker/log/state.h"
 
@@ -42,8 +43,9 @@ enum err adopt_dir(struct env *env, const char *dir)
 	char from[SMALL_PATH_MAX], to[SMALL_PATH_MAX];
 	enum err e;
 
-	/* Of an earlier time with Weir: its brokers would refuse the adopted metadata. */
-	if ((e = small_file_remove(env, dir, POSITION_FILE)) && e != ERR_NOT_FOUND)
+	/* Left by an earlier use with Weir: its brokers would refuse the adopted metadata, and take
+	 * Kafka's checkpoints for a restored copy. */
+	if ((e = small_file_remove(env, dir, POSITION_FILE)) || (e = run_marker_remove(env, dir)))
 		return e;
 	snprintf(from, sizeof(from), "%s/" ADOPT_METADATA, dir);
 	snprintf(to, sizeof(to), "%s/" ADOPT_METADATA_ASIDE, dir);

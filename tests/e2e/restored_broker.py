@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """restored_broker.py - a broker comes back from a file-level backup; the other replicas keep what it lacks."""
+import glob
 import os
 import shutil
 import signal
@@ -79,6 +80,25 @@ def a_restored_last_leader_never_costs_the_others_records():
             for broker in (1, 2, 3):
                 c.restart(broker)
             expect_everywhere(c, [b"old", b"new 1", b"new 2"])
+
+
+@test
+def a_copy_without_hidden_files_is_recognised():
+    with Cluster(conf=CHECKPOINT_OFTEN) as c:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=2)
+        write(c, b"old")
+        stop(c, 1)
+        subprocess.run(["cp", "-a", data_dir(c, 1), c.dir + "/backup"], check=True)
+        c.restart(1)
+        c.wait_isr("t", [1, 2, 3])
+        write(c, b"new")
+        stop(c, 3, 2, 1)
+        subprocess.run(["cp", "-a", *glob.glob(c.dir + "/backup/*"), data_dir(c, 1)], check=True)
+        c.restart(1)
+        expect("files copied from" in c.log_text(1), "the broker to report the copy")
+        c.restart(2)
+        c.restart(3)
+        expect_everywhere(c, [b"old", b"new"])
 
 
 @test

@@ -4,8 +4,7 @@
  * file, since half of a checkpoint would be worse than none. */
 #include "broker/log/format/checkpoint.h"
 
-/* Half a million partitions with the longest names; two numbers and a newline per line. */
-#define TEXT_MAX ((size_t)64 << 20)
+/* Two numbers and a newline per line. */
 #define NUMBERS_ROOM 48
 
 static enum err parse(struct str rest, struct checkpoint *);
@@ -39,7 +38,7 @@ enum err checkpoint_read(struct env *env, const char *dir, const char *name, str
 	enum err e;
 
 	*c = (struct checkpoint){ 0 };
-	e = small_file_read(env, dir, name, TEXT_MAX, &c->text, &n);
+	e = small_file_read(env, dir, name, CHECKPOINT_BYTES_MAX, &c->text, &n);
 	if (e == ERR_NOT_FOUND)
 		return ERR_OK;
 	if (e == ERR_OK && n > 0) /* Kafka makes it long before it writes to it */

@@ -16,6 +16,8 @@
 #define CHECKPOINT_COMPACTED      "cleaner-offset-checkpoint"
 #define CHECKPOINT_TOMBSTONES     ".weir_tombstones-checkpoint"
 
+#define CHECKPOINT_BYTES_MAX ((size_t)64 << 20) /* room for over 200,000 of the longest names */
+
 struct checkpoint_row {
 	struct str topic;
 	int32_t partition;

@@ -3,7 +3,6 @@
  * Parsed leniently: what matters is that it is there, and it is taken away either way. */
 #include "broker/log/format/clean_marker.h"
 
-#define FILE_NAME ".kafka_cleanshutdown"
 #define TEXT_MAX 4096
 
 enum err clean_marker_write(struct env *env, const char *dir, int64_t broker_epoch)
@@ -13,14 +12,14 @@ enum err clean_marker_write(struct env *env, const char *dir, int64_t broker_epo
 
 	text_init(&t, buf, sizeof(buf));
 	text_printf(&t, "{\"version\":0,\"brokerEpoch\":%lld}", (long long)broker_epoch);
-	return small_file_write(env, dir, FILE_NAME, t.at, t.n);
+	return small_file_write(env, dir, CLEAN_MARKER_FILE, t.at, t.n);
 }
 
 enum err clean_marker_find(struct env *env, const char *dir, bool *found)
 {
 	char *text;
 	size_t n;
-	enum err e = small_file_read(env, dir, FILE_NAME, TEXT_MAX, &text, &n);
+	enum err e = small_file_read(env, dir, CLEAN_MARKER_FILE, TEXT_MAX, &text, &n);
 
 	*found = e != ERR_NOT_FOUND;
 	mem_free(text);
@@ -31,7 +30,7 @@ enum err clean_marker_take(struct env *env, const char *dir, bool *found, int64_
 {
 	char *text;
 	size_t n;
-	enum err e = small_file_read(env, dir, FILE_NAME, TEXT_MAX, &text, &n);
+	enum err e = small_file_read(env, dir, CLEAN_MARKER_FILE, TEXT_MAX, &text, &n);
 
 	*found = e != ERR_NOT_FOUND;
 	*broker_epoch = -1;
@@ -48,7 +47,7 @@ enum err clean_marker_take(struct env *env, const char *dir, bool *found, int64_
 
 enum err clean_marker_remove(struct env *env, const char *dir)
 {
-	enum err e = small_file_remove(env, dir, FILE_NAME);
+	enum err e = small_file_remove(env, dir, CLEAN_MARKER_FILE);
 
 	return e == ERR_OK ? env->files->sync_dir(env, dir) : e;
 }

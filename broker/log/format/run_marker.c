@@ -3,6 +3,10 @@
 
 #include <stdio.h>
 
+#include "broker/log/format/checkpoint.h"
+#include "broker/log/format/clean_marker.h"
+#include "common/base/crc32c.h"
+
 #define FILE_NAME ".weir_running"
 #define TEXT_MAX 4096
 #define MARKER_BYTES 160
@@ -14,10 +18,39 @@ bool run_marker_works(struct env *env)
 	return !uuid_is_zero(boot_id(env));
 }
 
+/* Of the files that a clean stop writes before the marker; -1 if one cannot be read. */
+static int64_t checksum_stop_files(struct env *env, const char *dir)
+{
+	static const char *const names[] = { CLEAN_MARKER_FILE, CHECKPOINT_RECOVERY_POINT };
+	uint32_t crc = 0;
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		char *text;
+		size_t n;
+
+		if (small_file_read(env, dir, names[i], CHECKPOINT_BYTES_MAX, &text, &n) != ERR_OK)
+			return -1;
+		crc = crc32c(crc, text, n);
+		mem_free(text);
+	}
+	return crc;
+}
+
+static bool has_other_stop_files(struct env *env, const char *dir, struct str marker)
+{
+	int64_t expected, found;
+
+	if (parse_i64(small_file_value(marker, "\"checksum\""), &expected) != ERR_OK ||
+	    expected < 0)
+		return false;
+	found = checksum_stop_files(env, dir);
+	return found >= 0 && found != expected;
+}
+
 /* In place and always as long: a full disk must not stand between a restart and its proof, and one
  * write of so few bytes is whole or not there, whatever kills the process. */
 static enum err write_marker(struct env *env, const char *path, int64_t broker_epoch,
-			     bool is_running)
+			     bool is_running, int64_t checksum)
 {
 	char id[UUID_TEXT], file_text[UUID_TEXT], buf[MARKER_BYTES + 1];
 	struct file_iov iov = { buf, MARKER_BYTES };
@@ -32,8 +65,8 @@ static enum err write_marker(struct env *env, const char *path, int64_t broker_e
 	text_init(&t, buf, sizeof(buf));
 	text_printf(&t,
 		    "{\"version\":0,\"brokerEpoch\":%lld,\"bootId\":\"%s\",\"file\":\"%s\","
-		    "\"running\":%d}\n",
-		    (long long)broker_epoch, id, file_text, is_running);
+		    "\"checksum\":%lld,\"running\":%d}\n",
+		    (long long)broker_epoch, id, file_text, (long long)checksum, is_running);
 	ASSERT(!t.cut);
 	memset(buf + t.n, ' ', MARKER_BYTES - t.n);
 	e = file->ops->writev(file, &iov, 1, 0);
@@ -49,10 +82,10 @@ enum err run_marker_write(struct env *env, const char *dir, int64_t broker_epoch
 	enum err e;
 
 	if (!run_marker_works(env))
-		return small_file_remove(env, dir, FILE_NAME);
+		return run_marker_remove(env, dir);
 	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
 	/* Also without an epoch: a copy that is taken now must say that the broker was running. */
-	e = write_marker(env, path, broker_epoch, true);
+	e = write_marker(env, path, broker_epoch, true, -1);
 	return e && broker_epoch < 0 ? run_marker_revoke(env, dir) : e;
 }
 
@@ -66,7 +99,7 @@ enum err run_marker_renew(struct env *env, const char *dir)
 		return e;
 	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
 	snprintf(fresh, sizeof(fresh), "%s/" FILE_NAME ".tmp", dir);
-	if ((e = write_marker(env, fresh, was.broker_epoch, true)) ||
+	if ((e = write_marker(env, fresh, was.broker_epoch, true, -1)) ||
 	    (e = run_marker_read(env, dir, &now)))
 		return e;
 	/* A registration on another thread has changed it: the next checkpoint renews that one. */
@@ -81,7 +114,8 @@ void run_marker_stop(struct env *env, const char *dir)
 
 	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
 	if (run_marker_read(env, dir, &was) != ERR_OK ||
-	    (was.was_running && write_marker(env, path, was.broker_epoch, false) != ERR_OK))
+	    (was.was_running && write_marker(env, path, was.broker_epoch, false,
+					     checksum_stop_files(env, dir)) != ERR_OK))
 		(void)env->files->unlink(env, path);
 }
 
@@ -99,9 +133,10 @@ enum err run_marker_read(struct env *env, const char *dir, struct run_marker *ou
 	if (e != ERR_OK)
 		return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
 	all = (struct str){ text, n };
-	/* Only a clean stop syncs the marker, so an incomplete one is a running broker's. */
+	/* Only a clean stop syncs the marker, so an incomplete one is a running broker's.  Other
+	 * files than that stop has left show a copy that lacked the marker, or had an old one. */
 	if (parse_i64(small_file_value(all, "\"brokerEpoch\""), &epoch) != ERR_OK ||
-	    !str_has_suffix(str_trim(all), STR("}"))) {
+	    !str_has_suffix(str_trim(all), STR("}")) || has_other_stop_files(env, dir, all)) {
 		out->was_running = true;
 		mem_free(text);
 		return ERR_OK;
@@ -117,12 +152,17 @@ enum err run_marker_read(struct env *env, const char *dir, struct run_marker *ou
 	return ERR_OK;
 }
 
+enum err run_marker_remove(struct env *env, const char *dir)
+{
+	return small_file_remove(env, dir, FILE_NAME);
+}
+
 /* The unlink needs no space and no descriptor, so only its failure counts. */
 enum err run_marker_revoke(struct env *env, const char *dir)
 {
 	char path[SMALL_PATH_MAX];
 	struct file *empty;
-	enum err e = small_file_remove(env, dir, FILE_NAME);
+	enum err e = run_marker_remove(env, dir);
 
 	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
 	if (!e && env->files->open(env, path, FILE_WRITE | FILE_CREATE, &empty) == ERR_OK)

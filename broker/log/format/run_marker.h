@@ -1,9 +1,11 @@
 /* run_marker.h - .weir_running, {"version":0,"brokerEpoch":17,"bootId":"aSSuYfwERGqm3A6y5A2hAg",
- * "file":"...","running":1}: the broker epoch under which the directory was last used, the run of
- * the kernel it was in, and which file this is, so that a copy of the directory proves nothing.
+ * "file":"...","checksum":-1,"running":1}: the broker epoch under which the directory was last
+ * used, the run of the kernel it was in, and which file this is, so that a copy of the directory
+ * proves nothing.
  *
  * Nor does a copy that is written over the directory, although files keep their identity then: the
  * marker becomes a new file as the logs grow, and "running" is 0 beside a clean-shutdown marker.
+ * A clean stop also records the checksum of that marker and of the recovery points.
  *
  * A clean shutdown proves that a directory has all it ever had (clean_marker.h).  So does the end
  * of a process alone, by a kill or a crash: what it wrote is in the page cache, which is the
@@ -26,7 +28,7 @@ bool run_marker_works(struct env *);
 must_check enum err run_marker_write(struct env *, const char *dir, int64_t broker_epoch);
 struct run_marker {
 	int64_t broker_epoch; /* -1: records may be missing */
-	bool was_running;     /* it says so, whichever process wrote it, or is unreadable */
+	bool was_running;     /* it says so, is incomplete, or its checksum does not match */
 	bool is_copy;         /* it was written into another file */
 };
 must_check enum err run_marker_read(struct env *, const char *dir, struct run_marker *);
@@ -34,5 +36,6 @@ must_check enum err run_marker_read(struct env *, const char *dir, struct run_ma
 must_check enum err run_marker_renew(struct env *, const char *dir);
 /* After the clean-shutdown marker was written; durable. */
 void run_marker_stop(struct env *, const char *dir);
+must_check enum err run_marker_remove(struct env *, const char *dir);
 /* Replaces the marker with an empty one, so that a copy of the directory is still recognised. */
 must_check enum err run_marker_revoke(struct env *, const char *dir);

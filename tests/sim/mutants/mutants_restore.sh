@@ -5,10 +5,12 @@ mutant a_follower_truncates_committed_records broker/core/partition/divergence.c
 	's/if \(from >= committed\)/if (true)/'
 mutant a_clean_marker_covers_an_older_copy broker/shard/dirs/dirs_open.c \
 	's/run\.was_running \? -1 : epoch/epoch/'
-by scene/a_copy_taken_after_a_power_failure_does_not_lead
+by scene/a_copy_without_hidden_files_does_not_lead
+mutant a_stop_marker_covers_other_checkpoints broker/log/format/run_marker.c \
+	's/found >= 0 && found != expected/found < -1/'
+by unit/log/files_test
 mutant an_empty_run_marker_counts_as_stopped broker/log/format/run_marker.c \
 	's/out->was_running = true/out->is_copy = true/'
-by scene/a_copy_of_a_failed_directory_does_not_lead
 mutant a_failed_directory_keeps_no_run_marker broker/log/format/run_marker.c \
 	's/FILE_WRITE \| FILE_CREATE, &empty/FILE_WRITE, \&empty/'
 by scene/a_copy_over_a_killed_broker_does_not_lead

@@ -3,6 +3,7 @@
 #include "broker/shard/partition/partition.h"
 #include "tests/sim/faults/restore.h"
 #include "tests/sim/scenes/lib/stage.h"
+#include "tests/sim/world/names.h"
 
 static const struct image_partition *decided(struct stage *s)
 {
@@ -50,10 +51,16 @@ static void a_copy_over_a_stopped_broker_does_not_lead(struct stage *s)
 	expect_no_leader_after_overlay(s);
 }
 
-/* X is down, and has no valid run marker. */
-static void back_up_and_restart_x(struct stage *s)
+/* A shell's wildcard in the copy command matches no hidden file. */
+static void a_copy_without_hidden_files_does_not_lead(struct stage *s)
 {
-	restore_take_backup(s->cluster, X);
+	write_around_a_backup(s, 2);
+	expect(s, names_remove(s->cluster->backup[X], "/data/.weir_running", false), "a marker");
+	expect_no_leader_after_overlay(s);
+}
+
+static void restart_x_and_write(struct stage *s)
+{
 	wait_leader(s, Y);
 	start_node(s, X);
 	wait_isr(s, "XYZ");
@@ -67,7 +74,21 @@ static void a_copy_taken_after_a_power_failure_does_not_lead(struct stage *s)
 	acked(s, "M1", ALL);
 	pass_ms(s, 61000); /* a checkpoint, and a new run marker that is not synced */
 	sim_node_power_off(s->cluster->broker[X]);
-	back_up_and_restart_x(s);
+	restore_take_backup(s->cluster, X);
+	restart_x_and_write(s);
+	expect_no_leader_after_overlay(s);
+}
+
+/* The power failure brings back the run marker of the last clean stop. */
+static void a_copy_with_the_marker_of_an_earlier_stop_does_not_lead(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 2 });
+	acked(s, "M1", ALL);
+	stop_node(s, X);
+	restore_take_backup(s->cluster, X);
+	expect(s, names_remove(s->cluster->backup[X], "/data/.kafka_cleanshutdown", false),
+	       "a clean-shutdown marker");
+	restart_x_and_write(s);
 	expect_no_leader_after_overlay(s);
 }
 
@@ -78,7 +99,8 @@ static void a_copy_of_a_failed_directory_does_not_lead(struct stage *s)
 	pass_ms(s, 61000); /* a checkpoint */
 	dirs_fail(s->cluster->broker[X]->broker->broker.dirs, 0);
 	pass_ms(s, 1500); /* without a directory, the broker exits */
-	back_up_and_restart_x(s);
+	restore_take_backup(s->cluster, X);
+	restart_x_and_write(s);
 	expect_no_leader_after_overlay(s);
 }
 
@@ -202,6 +224,9 @@ const struct scene restore_scenes[] = {
 	  a_copy_over_a_stopped_broker_does_not_lead },
 	{ "a_copy_taken_after_a_power_failure_does_not_lead",
 	  a_copy_taken_after_a_power_failure_does_not_lead },
+	{ "a_copy_without_hidden_files_does_not_lead", a_copy_without_hidden_files_does_not_lead },
+	{ "a_copy_with_the_marker_of_an_earlier_stop_does_not_lead",
+	  a_copy_with_the_marker_of_an_earlier_stop_does_not_lead },
 	{ "a_copy_of_a_failed_directory_does_not_lead",
 	  a_copy_of_a_failed_directory_does_not_lead },
 	{ "a_copy_over_a_killed_broker_does_not_lead", a_copy_over_a_killed_broker_does_not_lead },

@@ -1,4 +1,5 @@
 /* The small files beside the segments, byte for byte. */
+#include "broker/log/adopt.h"
 #include "broker/log/format/checkpoint.h"
 #include "broker/log/format/clean_marker.h"
 #include "broker/log/format/epoch_file.h"
@@ -361,6 +362,40 @@ TEST(a_revoked_run_marker_counts_as_running_until_a_clean_stop)
 	EXPECT(run.was_running && !run.is_copy);
 	EXPECT_EQ(run.broker_epoch, -1);
 	run_marker_stop(&fs.env, DIR_PATH);
+	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
+	EXPECT(!run.was_running && !run.is_copy);
+	fakefs_fini(&fs);
+}
+
+TEST(a_stopped_run_marker_covers_only_the_files_of_its_stop)
+{
+	struct checkpoint_row row = { STR("orders"), 0, 7 };
+	struct fakefs fs;
+	struct run_marker run;
+
+	fakefs_init(&fs, 1);
+	for (int changed = 0; changed < 3; changed++) {
+		EXPECT_OK(run_marker_write(&fs.env, DIR_PATH, INT64_MAX));
+		EXPECT_OK(checkpoint_write(&fs.env, DIR_PATH, CHECKPOINT_RECOVERY_POINT, &row, 1));
+		EXPECT_OK(clean_marker_write(&fs.env, DIR_PATH, INT64_MAX));
+		run_marker_stop(&fs.env, DIR_PATH);
+		row.offset -= changed == 1;
+		EXPECT_OK(checkpoint_write(&fs.env, DIR_PATH, CHECKPOINT_RECOVERY_POINT, &row, 1));
+		EXPECT_OK(clean_marker_write(&fs.env, DIR_PATH, changed == 2 ? 5 : INT64_MAX));
+		EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
+		EXPECT_EQ(run.was_running, changed > 0);
+	}
+	fakefs_fini(&fs);
+}
+
+TEST(adoption_removes_the_run_marker_of_an_earlier_use)
+{
+	struct fakefs fs;
+	struct run_marker run;
+
+	fakefs_init(&fs, 1);
+	EXPECT_OK(run_marker_write(&fs.env, DIR_PATH, 17));
+	EXPECT_OK(adopt_dir(&fs.env, DIR_PATH));
 	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
 	EXPECT(!run.was_running && !run.is_copy);
 	fakefs_fini(&fs);
