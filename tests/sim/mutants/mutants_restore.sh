@@ -11,6 +11,7 @@ mutant a_stop_marker_covers_other_checkpoints broker/log/format/run_marker.c \
 by unit/log/files_test
 mutant an_empty_run_marker_counts_as_stopped broker/log/format/run_marker.c \
 	's/out->was_running = true/out->is_copy = true/'
+by unit/log/files_test
 mutant a_failed_directory_keeps_no_run_marker broker/log/format/run_marker.c \
 	's/FILE_WRITE \| FILE_CREATE, &empty/FILE_WRITE, \&empty/'
 by scene/a_copy_over_a_killed_broker_does_not_lead
