@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""every_command.py - every command that uses a cluster works under four adverse conditions.
+"""every_command.py - every command that uses a cluster works, or says why not, under five adverse conditions.
 
 The rows are in lib/command_table.py.  ROWS=REGEX runs only the matching rows, and prints their output.
 """
@@ -38,6 +38,11 @@ UNROUTED = re.compile("ApiVersions|Sasl|Metadata|FindCoordinator|WeirControl|Wei
 # These wait for the controller's or the brokers' disks, and not for a silent broker.
 WRITES_METADATA = re.compile("topics (create|alter|clone)|kafka-(topics|acls)|users|acls|quotas set|leaders|kafka-leader|replicas|"
                              "brokers (un)?(drain|fence|register)|balancer (pause|resume|cancel)|quorum (transfer|remove|add)")
+# These keep working without a controller.
+SERVED_BY_BROKERS = re.compile("(groups|txn|clients|requests|storage) |cluster (id|info)|brokers (list|describe|logdirs|api)|"
+                               "topics (list|describe|consume|redrive|trim|compact)|trash (list|purge)|(leaders|isr) list|"
+                               "partitions (list|describe|offsets|verify)|configs (get|describe)|metadata (ls|cat) /topics|"
+                               "kafka-(groups|consumer|transactions|get|broker|topics --(list|describe))")
 STALL_SECONDS = 1    # whatever --timeout says, commands give a broker as little as 2 s
 
 
@@ -278,6 +283,38 @@ class SilentBrokerRunner(Runner):
         return any(re.search(name, text) for text in (stderr, *complaints))
 
 
+class NoControllerRunner(Runner):
+    """All controllers are down.  A command gives its complete result, or fails and names the controller."""
+
+    def __init__(self, c, source):
+        super().__init__(c, source)
+        table.stop_controllers(c)
+
+    def build_words(self, row):
+        """A command that needs a controller only waits, and would for the whole timeout."""
+        words = super().build_words(row)
+        if not SERVED_BY_BROKERS.match(row.line):
+            words[words.index("--timeout") + 1] = "2000" if row.line.startswith("kafka-") else "2s"
+            self.may_start.set()
+        return words
+
+    def find_missing(self, row, command):
+        """Brokers do not say which of them is drained."""
+        return [pattern for pattern in super().find_missing(row, command) if "drained" not in pattern]
+
+    def check_result(self, row, command):
+        if SERVED_BY_BROKERS.match(row.line) or command.process.returncode <= 0:
+            super().check_result(row, command)
+        else:
+            expect("controller" in " ".join(command.read_output()), "it fails without naming the controller")
+
+    def run_table(self):
+        rows = table.OVERVIEWS + table.INDEPENDENT + table.SEQUENTIAL
+        with contextlib.closing(self.monitor):
+            self.run_rows([row for row in rows if not (row.before or row.is_long)], self.workers)
+        expect(not self.failures, f"{len(self.failures)} rows failed: {'; '.join(self.failures)}")
+
+
 @contextlib.contextmanager
 def start_clusters(conf=None, **more):
     """The cluster under test, and the source of its mirrors."""
@@ -300,6 +337,12 @@ def every_command_has_a_row():
         covered.add(max(names, key=len))
     expect_eq({*commands, *tools} - covered - table.NO_CLUSTER, set(), "commands that lib/command_table.py lacks")
     expect_eq(table.NO_CLUSTER - ({*commands, *tools} - covered), set(), "stale entries of NO_CLUSTER")
+
+
+@test
+def without_a_controller():
+    with start_clusters() as clusters:
+        NoControllerRunner(*clusters).run_table()
 
 
 @test

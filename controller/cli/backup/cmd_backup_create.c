@@ -114,10 +114,6 @@ static int check_source(struct create_run *r)
 	const struct view *v = &r->cluster.view;
 	struct cli *cli = r->cli;
 
-	if (cli->is_orphan_told)
-		return cli_fail(
-			cli, CLI_UNREACHABLE,
-			"a backup needs a controller: brokers do not return ACLs and quotas");
 	if (cli->unseen & WEIR__HIDDEN_PART__HIDDEN_GROUP_CONFIGS)
 		return cli_fail(
 			cli, CLI_DENIED,

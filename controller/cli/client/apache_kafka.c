@@ -49,18 +49,6 @@ bool apache_kafka_detect(struct cli *cli, struct addr at, int64_t deadline_ms)
 	return is_kafka;
 }
 
-/* Listings of configs come from the image, which has only those of topics here. */
-static bool names_one_resource(const struct cli *cli)
-{
-	for (int i = 0; i < cli->n_args; i++) {
-		const char *slash = strchr(cli->args[i], '/');
-
-		if (slash && !slash[1])
-			return false;
-	}
-	return cli->n_args > 0;
-}
-
 static bool supports_tool(const struct cli *cli)
 {
 	static const char *const tools[] = { "kafka-topics", "kafka-consumer-groups",
@@ -94,6 +82,7 @@ bool apache_kafka_supports(const struct cli *cli)
 		"partitions offsets",
 		"leaders list",
 		"isr list",
+		"configs ",
 		"groups ",
 		"txn ",
 		"__complete",
@@ -108,8 +97,7 @@ bool apache_kafka_supports(const struct cli *cli)
 	for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)
 		if (strncmp(cli->cmd->path, prefixes[i], strlen(prefixes[i])) == 0)
 			return true;
-	return strncmp(cli->cmd->path, "configs ", strlen("configs ")) == 0 &&
-	       names_one_resource(cli);
+	return false;
 }
 
 int apache_kafka_fail(struct cli *cli, struct addr at)

@@ -130,11 +130,11 @@ static int call(struct cli *cli, const Weir__Request *request, const char *what,
  * unless the broker's metadata will do.  Only a change waits for a longer --timeout. */
 static int64_t choose_controller_wait_ms(const struct cli *cli, const Weir__Request *request)
 {
-	if (!is_look(request))
+	if (!is_look(request) || cli->metadata_need == METADATA_FOR_CHANGE)
 		return cli_flag(cli, "timeout") ? cli->timeout_ms : PROBE_MS;
-	if (cli->is_orphan_told)
+	if (cli->is_orphan_told && cli->metadata_need == METADATA_BASIC)
 		return 0; /* a controller's response would not match the metadata already read */
-	if (can_broker_serve(cli, request) && !cli->reads_log && !(cli->sight & VISIBILITY_PLANS))
+	if (can_broker_serve(cli, request) && !(cli->sight & VISIBILITY_PLANS))
 		return 0;
 	return i64_min(cli->timeout_ms, PROBE_MS);
 }
@@ -397,10 +397,9 @@ static bool is_state(const Weir__Request *request)
 	       request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT;
 }
 
-/* A broker's metadata has no users, ACLs, quotas or mirrors, and an empty list would be wrong. */
 static bool can_broker_serve(const struct cli *cli, const Weir__Request *request)
 {
-	return is_state(request) && cli->sight != VISIBILITY_CLUSTER;
+	return is_state(request) && cli->metadata_need == METADATA_BASIC;
 }
 
 /* True: the request changes nothing. */

@@ -66,7 +66,10 @@ int log_reader_snapshot(struct cli *cli, const Weir__Snapshot **out)
 
 	request.body_case = WEIR__REQUEST__BODY_READ_SNAPSHOT;
 	request.read_snapshot = &read;
-	if ((code = link_call(cli, &request, "read the snapshot", &response)))
+	cli->metadata_need = METADATA_COMPLETE;
+	code = link_call(cli, &request, "read the snapshot", &response);
+	cli->metadata_need = METADATA_BASIC;
+	if (code)
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_SNAPSHOT)
 		return link_fail_unexpected(cli, "read the snapshot");

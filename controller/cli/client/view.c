@@ -11,12 +11,19 @@
 static int load(struct cli *, struct view *);
 static bool is_named(const struct view_walk *, const struct image_topic *);
 
+bool view_is_complete(const struct view *v)
+{
+	return v->controller->id >= 0;
+}
+
+bool view_is_current(const struct view *v)
+{
+	return view_is_complete(v) && !(v->controller->has_active && v->controller->active < 0);
+}
+
 void view_require_controller(struct cli *cli, const struct view *v)
 {
-	const Weir__ControllerState *c = v->controller;
-	bool is_active = c->id >= 0 && !(c->has_active && c->active < 0);
-
-	if (!is_active && !link_is_to_kafka(cli) && !cli->late_code)
+	if (!view_is_current(v) && !link_is_to_kafka(cli) && !cli->late_code)
 		cli->late_code =
 			cli_fail(cli, CLI_UNREACHABLE,
 				 "the result is unknown: without an active controller, the "
@@ -53,6 +60,26 @@ int view_load(struct cli *cli, struct view *v)
 	else if (is_dry_run_for_controller(cli))
 		view_require_controller(cli, v);
 	return code;
+}
+
+static int load_with_need(struct cli *cli, struct view *v, enum metadata_need need)
+{
+	int code;
+
+	cli->metadata_need = need;
+	code = view_load(cli, v);
+	cli->metadata_need = METADATA_BASIC;
+	return code;
+}
+
+int view_load_complete(struct cli *cli, struct view *v)
+{
+	return load_with_need(cli, v, METADATA_COMPLETE);
+}
+
+int view_load_for_change(struct cli *cli, struct view *v)
+{
+	return load_with_need(cli, v, METADATA_FOR_CHANGE);
 }
 
 static int load(struct cli *cli, struct view *v)
@@ -158,6 +185,8 @@ const char *view_waits_for(struct cli *cli, const struct view *v, const char *to
 				    text_of_ids(cli, ids->v, ids->n),
 				    ids->n == 1 ? "which has" : "each of which has")
 			.at;
+	if (!view_is_complete(v))
+		return "only a controller of Weir knows which replicas can be elected";
 	if (p->last_known_elr.n > 0 && image_ids_has(&p->offline, p->last_known_elr.v[0]))
 		return arena_printf(
 			       &cli->mem,

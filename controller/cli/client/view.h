@@ -12,8 +12,18 @@ struct view {
 	struct arena mem; /* what the answers took: who looks again and again keeps none of them */
 };
 
-/* An exit code; not CLI_OK: a sentence was printed, and nothing is to be freed. */
+/* Returns an exit code; after an error it has printed the cause, and there is nothing to free.
+ *
+ * Without a controller, view_load falls back to a broker, and the image then has only brokers,
+ * topics, topic configs, and each partition's replicas, leader and ISR.  Code that reads anything
+ * else (users, ACLs, quotas, reassignments, ELR, other configs...) would take "missing" for "none":
+ * it must use one of the next two, which fail instead, or check view_is_complete. */
 must_check int view_load(struct cli *, struct view *);
+must_check int view_load_complete(struct cli *, struct view *);
+/* Before a change that the controller makes: waits for a controller as long as the change would. */
+must_check int view_load_for_change(struct cli *, struct view *);
+bool view_is_complete(const struct view *); /* from a controller or a file, not from a broker */
+bool view_is_current(const struct view *);  /* and an active controller was known */
 /* For completion: no sentence, and not longer than this. */
 must_check int view_load_quietly(struct cli *, struct view *, int64_t timeout_ms);
 /* For a verdict or plan from the view.  Without an active controller it prints why the result is

@@ -115,7 +115,7 @@ static int cmd_acls_list(struct cli *cli)
 	struct out o;
 	int code = read_filter(cli, &filter), n = 0;
 
-	if (code || (code = view_load(cli, &v)))
+	if (code || (code = view_load_complete(cli, &v)))
 		return code;
 	out_begin(&o, cli, "AclList", columns, ARRAY_LEN(columns) - 1);
 	for (int32_t i = 0; i < meta_rows_n(v.image->acls); i++) {

@@ -75,7 +75,7 @@ static int check_brokers(struct cli *cli, const struct assumption *a)
 
 	if (a->n_added + a->n_removed == 0)
 		return CLI_OK;
-	if ((code = view_load(cli, &v)))
+	if ((code = view_load_complete(cli, &v)))
 		return code;
 	for (int i = 0; !code && i < a->n_added; i++)
 		if (a->added[i] >= 0 && image_broker(v.image, a->added[i]))

@@ -365,7 +365,7 @@ static int cmd_brokers_unregister(struct cli *cli)
 	const struct image_broker *b;
 	Weir__Response *response;
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = view_load_for_change(cli, &v);
 
 	if (!code && !(code = find_broker(cli, &v, &b)) && !(code = check_unregister(cli, &v, b))) {
 		unregister.id = b->id;

@@ -170,7 +170,7 @@ static void print_warnings(struct cli *cli, const struct view *v, const struct h
 {
 	const char *mark = text_colored(cli, h->is_refusing ? OUT_RED : OUT_YELLOW, "!");
 
-	if (v->controller->id < 0)
+	if (!view_is_complete(v))
 		printf("  %s no controller %s: no elections, no topic changes\n", mark,
 		       link_refusal(cli) ? "can commit changes" : "responds");
 	if (h->is_leaderless)

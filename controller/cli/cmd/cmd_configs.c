@@ -127,7 +127,7 @@ static int cmd_configs_get(struct cli *cli)
 
 	if (code)
 		return code;
-	if ((code = view_load(cli, &v)))
+	if ((code = *r.name ? view_load(cli, &v) : view_load_complete(cli, &v)))
 		return code;
 	out_begin(&o, cli, "ConfigList", columns, ARRAY_LEN(columns));
 	code = get(cli, &v, &r, &o);
@@ -349,7 +349,10 @@ static int alter(struct cli *cli, Weir__ConfigOp op)
 	if ((code = configs_resource(cli, cli->args[0], &r)) ||
 	    (code = read_changes(cli, op, &changes)))
 		return code;
-	if ((code = view_load(cli, &v)))
+	/* A broker's TLS options can be changed without a controller: configs_route.c. */
+	code = r.type == RESOURCE_BROKER && *r.name ? view_load(cli, &v)
+						    : view_load_for_change(cli, &v);
+	if (code)
 		return code;
 	changes.type = r.type;
 	changes.name = (char *)(uintptr_t)r.name;

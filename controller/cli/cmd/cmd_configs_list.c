@@ -133,6 +133,18 @@ static int list_one(struct out *o, const struct view *v, const char *text)
 	return CLI_OK;
 }
 
+/* Brokers describe a named resource; everything else comes from the metadata. */
+static bool lists_from_metadata(const struct cli *cli)
+{
+	for (int i = 0; i < cli->n_args; i++) {
+		const char *slash = strchr(cli->args[i], '/');
+
+		if (slash && !slash[1])
+			return true;
+	}
+	return cli->n_args == 0;
+}
+
 int cmd_configs_list(struct cli *cli)
 {
 	static const struct out_column columns[] = {
@@ -142,7 +154,7 @@ int cmd_configs_list(struct cli *cli)
 	};
 	struct view v;
 	struct out o;
-	int code = view_load(cli, &v);
+	int code = lists_from_metadata(cli) ? view_load_complete(cli, &v) : view_load(cli, &v);
 
 	if (code)
 		return code;

@@ -137,17 +137,12 @@ static void check_broker(struct doctor *d, const struct view *v, const struct im
 
 /* ---- the rest ------------------------------------------------------------------------------ */
 
-static bool has_active_controller(const Weir__ControllerState *c)
-{
-	return c->id >= 0 && (!c->has_active || c->active >= 0);
-}
-
 static void check_controller(struct doctor *d, const struct view *v)
 {
 	const Weir__ControllerState *c = v->controller;
 	struct cli *cli = d->out.cli;
 
-	if (!has_active_controller(c))
+	if (!view_is_current(v))
 		say(d, "controller", GRADE_CRITICAL,
 		    "no controller is active: metadata cannot change");
 	else
@@ -204,7 +199,7 @@ static void say_health(struct doctor *d, const struct view *v)
 		if (f->n_told == 0)
 			say(d, f->check, f->grade, f->detail);
 	}
-	if (has_active_controller(v->controller) && h.evidence[SOURCE_BROKERS].gap)
+	if (view_is_current(v) && h.evidence[SOURCE_BROKERS].gap)
 		say(d, "node reports", GRADE_UNKNOWN, h.evidence[SOURCE_BROKERS].gap);
 }
 
@@ -219,7 +214,7 @@ static void say_unchecked(struct doctor *d, const struct view *v)
 	if (cli->unseen & WEIR__HIDDEN_PART__HIDDEN_CLUSTER)
 		say(d, "node reports", GRADE_UNKNOWN,
 		    "ACLs hide what the nodes report: this check needs describe on the cluster");
-	else if (!has_active_controller(v->controller))
+	else if (!view_is_current(v))
 		say(d, "node reports", GRADE_UNKNOWN,
 		    "only an active controller knows what the nodes report");
 }

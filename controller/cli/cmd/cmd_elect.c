@@ -41,7 +41,7 @@ int cmd_leaders_elect(struct cli *cli)
 		return elect_to(cli, cli_flag(cli, "to"));
 	if ((code = build(cli, &elect)))
 		return code;
-	if ((code = view_load(cli, &before)))
+	if ((code = view_load_for_change(cli, &before)))
 		return code;
 	if (cli_switch(cli, "dry-run"))
 		code = tell_intent(cli, &before, &elect);
@@ -249,7 +249,7 @@ int cmd_leaders_balance(struct cli *cli)
 {
 	Weir__ElectLeaders elect = WEIR__ELECT_LEADERS__INIT;
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = view_load_for_change(cli, &v);
 
 	if (code)
 		return code;
@@ -281,7 +281,7 @@ static int move_leaders(struct cli *cli, struct view *v, struct plan *plan)
 					       : kerr_text(results->partitions[i]->code)),
 				"%s-%d", results->partitions[i]->topic,
 				results->partitions[i]->partition);
-	if (code || (code = view_load(cli, &after)))
+	if (code || (code = view_load_for_change(cli, &after)))
 		return code;
 	if (away(cli, &after, plan, &elect))
 		code = elect_these(cli, v, &elect);
@@ -317,7 +317,7 @@ int cmd_leaders_move(struct cli *cli)
 	if (!from || parse_i32(str_of(from), &id))
 		return cli_fail(cli, CLI_USAGE,
 				"name the broker to move leaders away from: add --from ID");
-	if ((code = view_load(cli, &v)))
+	if ((code = view_load_for_change(cli, &v)))
 		return code;
 	if (!image_broker(v.image, id)) {
 		code = cli_fail(cli, CLI_MISSING, "no broker %d; see: weir brokers list", id);
@@ -386,7 +386,7 @@ static int elect_to(struct cli *cli, const char *text)
 		return cli_fail(cli, CLI_USAGE,
 				"--to ID needs a broker id and one or more partitions, and cannot "
 				"be combined with --unclean");
-	if ((code = view_load(cli, &v)))
+	if ((code = view_load_for_change(cli, &v)))
 		return code;
 	for (int i = 0; !code && i < cli->n_args; i++)
 		code = plan_first(cli, &v, cli->args[i], to, &plan);

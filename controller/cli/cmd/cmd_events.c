@@ -198,8 +198,7 @@ static int cmd_events(struct cli *cli)
 	struct view v;
 	int code = read_flags(&t);
 
-	cli->reads_log = true;
-	if (code || (code = view_load(cli, &v)))
+	if (code || (code = view_load_complete(cli, &v)))
 		return code;
 	t.now = v.image;
 	t.before = image_new();

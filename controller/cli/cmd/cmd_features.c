@@ -21,7 +21,7 @@ int cmd_cluster_features(struct cli *cli)
 	};
 	struct view v;
 	struct out o;
-	int code = view_load(cli, &v);
+	int code = view_load_complete(cli, &v);
 
 	if (code)
 		return code;
@@ -111,7 +111,7 @@ static int update(struct cli *cli, int type)
 		code = read_update(cli, cli->args[i], type, in.updates[i]);
 	}
 	in.n_updates = (size_t)cli->n_args;
-	if (code || (code = view_load(cli, &v)))
+	if (code || (code = view_load_for_change(cli, &v)))
 		return code;
 	in.has_validate_only = in.has_timeout_ms = true;
 	in.validate_only = cli_switch(cli, "dry-run");

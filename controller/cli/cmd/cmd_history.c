@@ -291,8 +291,7 @@ int cmd_isr_watch(struct cli *cli)
 		return CLI_USAGE;
 	if (cli->format == FORMAT_JSON)
 		cli->format = FORMAT_JSONL; /* a stream has no end to close */
-	cli->reads_log = true;
-	if ((code = view_load(cli, &v)))
+	if ((code = view_load_complete(cli, &v)))
 		return code;
 	if (!(code = view_has_topics(cli, &v, cli->args, cli->n_args))) {
 		w.image = v.image;

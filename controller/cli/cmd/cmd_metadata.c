@@ -62,7 +62,6 @@ static int cmd_metadata_log_dump(struct cli *cli)
 		cli->format = FORMAT_JSONL; /* there is no end at which to close the list */
 
 	/* Topics that the dump does not see being created have their names from the snapshot. */
-	cli->reads_log = true;
 	if (code || (code = log_reader_snapshot(cli, &snapshot)) ||
 	    (code = log_reader_page(cli, from, to - from, &page)))
 		return code;

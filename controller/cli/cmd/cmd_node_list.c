@@ -72,9 +72,10 @@ int cmd_node_list(struct cli *cli)
 {
 	struct node_list list;
 	struct view v;
-	int code = health_load_view(cli, &v);
+	int code;
 
-	if (code)
+	cli->metadata_need = METADATA_COMPLETE;
+	if ((code = health_load_view(cli, &v)))
 		return code;
 	if (!(code = node_list_load(cli, &v, &list)))
 		code = print_nodes(cli, &v, &list);

@@ -48,7 +48,7 @@ static int cmd_quotas_list(struct cli *cli)
 {
 	struct view v;
 	struct out o;
-	int code = view_load(cli, &v);
+	int code = view_load_complete(cli, &v);
 
 	if (code)
 		return code;
@@ -94,7 +94,7 @@ static int strip_user_prefix(struct cli *cli, struct quota_entity *e)
 
 	if (name->n < prefix.n || memcmp(name->at, prefix.at, prefix.n) != 0)
 		return CLI_OK;
-	if ((code = view_load(cli, &v)))
+	if ((code = view_load_for_change(cli, &v)))
 		return code;
 	if (!quotas_find(v.image->quotas, e)) {
 		*name = (struct str){ name->at + prefix.n, name->n - prefix.n };

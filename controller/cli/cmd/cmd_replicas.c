@@ -19,6 +19,7 @@
 #include <stdio.h>
 
 #define LOOK_EVERY_MS 50
+#define LOOK_FOR_CONTROLLER_MS 500 /* each try reads all of a broker's metadata */
 #define WAIT_MS 3600000
 
 static int carry_out(struct cli *, const struct view *, struct plan *, bool cancel);
@@ -150,11 +151,11 @@ static int drain(struct cli *cli, const char *text)
 	int code;
 
 	cli->sight = VISIBILITY_ALL | VISIBILITY_PLANS; /* what nobody saw would stay there */
-	code = view_load(cli, &v);
+	code = view_load_for_change(cli, &v);
 	if (!code)
 		code = plan_off(cli, &v, text, &id, &plan);
 	view_fini(&v);
-	if (code || (code = remember(cli, id, true)) || (code = view_load(cli, &v)))
+	if (code || (code = remember(cli, id, true)) || (code = view_load_for_change(cli, &v)))
 		return code;
 	plan = (struct plan){ 0 };
 	if (!(code = plan_off(cli, &v, text, &id, &plan)))
@@ -179,7 +180,7 @@ static int cmd_replicas_reassign(struct cli *cli)
 		fputs("warning: --to applies only to --topics, and has no effect here\n", stderr);
 	if (off)
 		return drain(cli, off);
-	if ((code = view_load(cli, &v)))
+	if ((code = view_load_for_change(cli, &v)))
 		return code;
 	if (file)
 		code = plan_file(cli, &v, file, &plan);
@@ -219,7 +220,7 @@ int cmd_brokers_undrain(struct cli *cli)
 	struct plan plan = { 0 };
 	struct view v;
 	int32_t id;
-	int code = view_load(cli, &v);
+	int code = view_load_for_change(cli, &v);
 
 	if (!code && !(code = check_undrain(cli, &v, &id)) && !(code = remember(cli, id, false))) {
 		plan_fill(cli, v.image, id, &plan);
@@ -256,7 +257,8 @@ static int rebalance_by_load(struct cli *cli)
 
 	describe.has_moves_max = true;
 	describe.moves_max = INT32_MAX;
-	if ((code = balancer_request_plan(cli, &describe, &state)) || (code = view_load(cli, &v)))
+	if ((code = balancer_request_plan(cli, &describe, &state)) ||
+	    (code = view_load_for_change(cli, &v)))
 		return code;
 	if (!(code = plan_by_load(cli, v.image, state->plan, &plan))) {
 		print_load_notes(cli, state->plan);
@@ -274,7 +276,7 @@ static int cmd_replicas_rebalance(struct cli *cli)
 
 	if (cli_switch(cli, "by-load"))
 		return rebalance_by_load(cli);
-	code = view_load(cli, &v);
+	code = view_load_for_change(cli, &v);
 	if (!code) {
 		plan_rebalance(cli, v.image, &plan);
 		code = carry_out(cli, &v, &plan, false);
@@ -293,7 +295,7 @@ static int cmd_replicas_set_factor(struct cli *cli)
 	if (parse_i32(str_of(cli->args[1]), &factor) || factor < 1 || factor > IMAGE_REPLICAS_MAX)
 		return cli_fail(cli, CLI_USAGE, "%s: a replication factor is a number from 1 to %d",
 				cli->args[1], IMAGE_REPLICAS_MAX);
-	if ((code = view_load(cli, &v)))
+	if ((code = view_load_for_change(cli, &v)))
 		return code;
 	code = view_has_topics(cli, &v, cli->args, 1);
 	if (!code && !plan_factor(cli, v.image, image_topic_named(v.image, str_of(cli->args[0])),
@@ -335,23 +337,43 @@ static void item_row(struct out *o, const struct plan_item *p, const char *resul
 		out_none(o);
 }
 
-/* Until nothing of the plan moves any more.  1: the time was over first. */
-static int wait_for(struct cli *cli, const struct plan *plan, int64_t deadline_ms, int *left)
+/* A move is over when the controller has removed the old replicas, not when the last record was
+ * copied.  Moves continue while no controller is active, and so does the wait. */
+static int wait_for_moves(struct cli *cli, const struct plan *plan, int64_t wait_ms)
 {
-	struct view v;
-	int code;
+	int64_t deadline_ms = cli_now_ms() + wait_ms;
+	struct move_progress progress;
+	bool is_known;
 
-	for (;;) {
-		if ((code = view_load(cli, &v)))
+	fflush(stdout); /* a log shows the moves while they run */
+	move_progress_init(&progress, &cli->mem, plan);
+	for (;; cli_sleep_ms(is_known ? LOOK_EVERY_MS : LOOK_FOR_CONTROLLER_MS)) {
+		struct view v;
+		int code = view_load(cli, &v);
+
+		if (code)
 			return code;
-		*left = move_count(v.image, plan);
+		if ((is_known = view_is_current(&v)))
+			move_progress_update(&progress, v.image);
 		view_fini(&v);
-		/* The metadata is the word: a move is over when the controller has taken the old
-		 * replicas out, not when the last record was copied. */
-		if (*left == 0 || cli_now_ms() >= deadline_ms)
-			return CLI_OK;
-		cli_sleep_ms(LOOK_EVERY_MS);
+		if (progress.n_moving == 0 || cli_now_ms() >= deadline_ms)
+			break;
 	}
+	if (progress.n_moving > 0)
+		return cli_fail(cli, CLI_UNREACHABLE,
+				"%d of %d partitions %s after %s; the reassignment continues: "
+				"weir replicas status -w, weir replicas cancel",
+				progress.n_moving, plan->n,
+				is_known ? "are still moving"
+					 : "may still be moving, with no active controller",
+				text_of_duration(cli, wait_ms));
+	if (progress.n_diverted > 0)
+		return cli_fail(cli, progress.n_diverted < plan->n ? CLI_PARTLY : CLI_FAILED,
+				"%d of %d partitions did not reach their new replicas, because the "
+				"move was cancelled or replaced; see: weir events %.*s",
+				progress.n_diverted, plan->n, (int)progress.diverted->topic.n,
+				progress.diverted->topic.at);
+	return CLI_OK;
 }
 
 static int print_results(struct cli *cli, const struct plan *plan, const Weir__ReassignResults *r,
@@ -400,7 +422,7 @@ static int end_throttle(struct cli *cli, const struct plan *plan)
 
 	if (!plan->is_throttle_left)
 		return CLI_OK;
-	if (!(code = view_load(cli, &v)))
+	if (!(code = view_load_for_change(cli, &v)))
 		code = move_unthrottle(cli, v.image, plan);
 	view_fini(&v);
 	return code;
@@ -409,7 +431,7 @@ static int end_throttle(struct cli *cli, const struct plan *plan)
 static int finish(struct cli *cli, const struct plan *plan, int64_t began_ms)
 {
 	int64_t wait_ms;
-	int left, code;
+	int code;
 
 	if (cli_switch(cli, "no-wait")) {
 		if (out_is_for_people(cli))
@@ -421,13 +443,8 @@ static int finish(struct cli *cli, const struct plan *plan, int64_t began_ms)
 	}
 	if (!cli_duration(cli, "wait", WAIT_MS, &wait_ms))
 		return CLI_USAGE;
-	if ((code = wait_for(cli, plan, cli_now_ms() + wait_ms, &left)))
+	if ((code = wait_for_moves(cli, plan, wait_ms)))
 		return code;
-	if (left)
-		return cli_fail(cli, CLI_UNREACHABLE,
-				"%d of %d partitions are still moving after %s; the reassignment "
-				"continues: weir replicas status -w, weir replicas cancel",
-				left, plan->n, text_of_duration(cli, wait_ms));
 	if (out_is_for_people(cli))
 		printf("done   %d partition%s in %s\n", plan->n, plan->n == 1 ? "" : "s",
 		       text_of_duration(cli, cli_now_ms() - began_ms));
@@ -512,7 +529,7 @@ static int cmd_replicas_status(struct cli *cli)
 	int moving = 0;
 	struct view v;
 	struct out o;
-	int code = view_load(cli, &v);
+	int code = view_load_complete(cli, &v);
 
 	if (code)
 		return code;
@@ -563,7 +580,7 @@ static int cmd_replicas_cancel(struct cli *cli)
 	struct plan plan = { 0 };
 	struct view_walk w;
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = view_load_for_change(cli, &v);
 
 	if (code)
 		return code;

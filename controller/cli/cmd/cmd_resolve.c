@@ -132,7 +132,7 @@ int cmd_partitions_resolve(struct cli *cli)
 
 	if (keep && strcmp(keep, "leader") != 0 && strcmp(keep, "follower") != 0)
 		return cli_fail(cli, CLI_USAGE, "--keep %s: it must be leader or follower", keep);
-	if ((code = view_load(cli, &v)))
+	if ((code = keep ? view_load_for_change(cli, &v) : view_load_complete(cli, &v)))
 		return code;
 	code = resolve_conflicts(cli, &v, keep);
 	view_fini(&v);

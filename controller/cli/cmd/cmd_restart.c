@@ -218,7 +218,7 @@ static int judge(struct cli *cli, const struct view *v, struct verdict *d)
 		require_evidence(d, restart_find_doubt(cli, v, d->node));
 		return CLI_OK;
 	}
-	if (v->controller->id < 0) { /* a broker's metadata lacks the voters */
+	if (!view_is_complete(v)) { /* a broker's metadata lacks the voters */
 		d->unknown = evidence_assess_controller(&cli->mem, &facts).gap;
 		return CLI_OK;
 	}

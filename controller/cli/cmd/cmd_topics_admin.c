@@ -103,7 +103,7 @@ int cmd_topics_clone(struct cli *cli)
 	Weir__CreateTopic topic, *topics[] = { &topic };
 	Weir__Response *response;
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = view_load_for_change(cli, &v);
 
 	if (!code)
 		code = view_has_topics(cli, &v, cli->args, 1);
@@ -173,7 +173,8 @@ static int confirm_all(struct cli *cli)
 	if (cli_switch(cli, "yes"))
 		return CLI_OK;
 	if (!cli_switch(cli, "if-exists")) {
-		code = view_load_topics(cli, &v);
+		if (!(code = view_load_for_change(cli, &v)))
+			code = view_has_topics(cli, &v, cli->args, cli->n_args);
 		for (int i = 0; !code && i < cli->n_args; i++)
 			trash_remote_warn_of_deletion(cli, v.image, cli->args[i]);
 		view_fini(&v);

@@ -144,11 +144,12 @@ static int select_items(struct cli *cli, struct trash_list *list, bool may_be_em
 
 /* Loads the cluster and the trash of one topic, or with NULL all of it. */
 static int run_with_trash(struct cli *cli, const char *topic,
+			  int (*load)(struct cli *, struct view *),
 			  int (*run)(struct cli *, const struct view *, struct trash_list *))
 {
 	struct trash_list list;
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = load(cli, &v);
 
 	if (code)
 		return code;
@@ -173,7 +174,7 @@ static int list_items(struct cli *cli, const struct view *v, struct trash_list *
 
 static int cmd_trash_list(struct cli *cli)
 {
-	return run_with_trash(cli, cli->n_args > 0 ? cli->args[0] : NULL, list_items);
+	return run_with_trash(cli, cli->n_args > 0 ? cli->args[0] : NULL, view_load, list_items);
 }
 
 /* A stray copy of a topic that exists has the records that the topic still serves. */
@@ -287,7 +288,7 @@ static int cmd_trash_purge(struct cli *cli)
 				"name one ID or topic from weir trash list, or add --all");
 	return run_with_trash(cli,
 			      cli->n_args > 0 && !looks_like_id(cli->args[0]) ? cli->args[0] : NULL,
-			      purge_items);
+			      view_load, purge_items);
 }
 
 static int restore_named(struct cli *cli, const struct view *v, const struct trash_list *list,
@@ -329,7 +330,7 @@ static int restore_only_item(struct cli *cli, const struct view *v, struct trash
 
 static int cmd_trash_restore(struct cli *cli)
 {
-	return run_with_trash(cli, NULL, restore_only_item);
+	return run_with_trash(cli, NULL, view_load_for_change, restore_only_item);
 }
 
 /* Clients often create a deleted topic again by asking for it: one that never had a record is
@@ -362,7 +363,7 @@ static int undelete_last(struct cli *cli, const struct view *v, struct trash_lis
 
 int cmd_topics_undelete(struct cli *cli)
 {
-	return run_with_trash(cli, NULL, undelete_last);
+	return run_with_trash(cli, NULL, view_load_for_change, undelete_last);
 }
 
 #define JSON_TRASH_ITEMS                                                                           \

@@ -48,8 +48,8 @@ static struct image *keep_image(struct view *v)
 	return image;
 }
 
-/* The state now, or at --at. */
-static int load(struct cli *cli, struct image **out)
+/* The state now, or at --at.  A broker knows enough for two branches of the tree. */
+static int load(struct cli *cli, const char *path, struct image **out)
 {
 	const char *at = cli_flag(cli, "at");
 	struct view v;
@@ -62,7 +62,10 @@ static int load(struct cli *cli, struct image **out)
 			return CLI_USAGE;
 		return image_at(cli, offset, out);
 	}
-	if ((code = view_load(cli, &v)))
+	code = tree_is_below(path, "/topics") || tree_is_below(path, "/brokers")
+		       ? view_load(cli, &v)
+		       : view_load_complete(cli, &v);
+	if (code)
 		return code;
 	*out = keep_image(&v);
 	return CLI_OK;
@@ -104,7 +107,7 @@ int cmd_metadata_ls(struct cli *cli)
 	struct image *image;
 	struct tree t;
 	struct out o;
-	int code = load(cli, &image), found = 0;
+	int code = load(cli, path, &image), found = 0;
 
 	if (code)
 		goto out;
@@ -143,7 +146,7 @@ int cmd_metadata_cat(struct cli *cli)
 	struct image *image;
 	struct tree t;
 	struct out o;
-	int code = load(cli, &image), found = 0;
+	int code = load(cli, path, &image), found = 0;
 
 	if (code)
 		goto out;
@@ -237,7 +240,7 @@ static int load_side(struct cli *cli, const char *text, struct image **out)
 		cli->given[cli->n_given].name = "saved";
 		cli->given[cli->n_given++].value = text;
 	}
-	code = view_load(cli, &v);
+	code = view_load_complete(cli, &v);
 	if (strcmp(text, "now") != 0)
 		cli->n_given--;
 	if (code)

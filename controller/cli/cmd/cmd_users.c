@@ -22,7 +22,7 @@ static int cmd_users_list(struct cli *cli)
 	const struct meta_rows *t;
 	struct view v;
 	struct out o;
-	int code = view_load(cli, &v);
+	int code = view_load_complete(cli, &v);
 
 	if (code)
 		return code;
@@ -90,7 +90,7 @@ static int check_there(struct cli *cli, const char *user, bool is_wanted)
 {
 	bool is_there;
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = view_load_for_change(cli, &v);
 
 	if (code)
 		return code;
@@ -156,7 +156,7 @@ static int cmd_users_remove(struct cli *cli)
 	struct user_change v[CLI_ARGS_MAX * ARRAY_LEN(mechanisms)];
 	const Weir__UserResults *said;
 	struct view view;
-	int code = view_load(cli, &view), n = 0, had = 0;
+	int code = view_load_for_change(cli, &view), n = 0, had = 0;
 
 	if (code)
 		return code;

@@ -239,7 +239,7 @@ static int list(struct cli *cli, int pattern)
 {
 	const char *who = cli_flag_at(cli, "principal", 0);
 	struct view view;
-	int code = view_load(cli, &view);
+	int code = view_load_complete(cli, &view);
 
 	if (code)
 		return code;
@@ -257,7 +257,7 @@ static int list(struct cli *cli, int pattern)
 static int drop_known(struct cli *cli, struct wish *w)
 {
 	struct view view;
-	int code = view_load(cli, &view), left = 0;
+	int code = view_load_for_change(cli, &view), left = 0;
 
 	if (code)
 		return code;

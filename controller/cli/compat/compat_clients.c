@@ -134,7 +134,7 @@ static int describe(struct cli *cli, const struct whose *w)
 	bool has_default =
 		w->of.has[QUOTA_USER] && !w->is_all[QUOTA_USER] && str_null(w->of.name[QUOTA_USER]);
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = view_load_complete(cli, &v);
 
 	if (code)
 		return CLI_FAILED;
@@ -190,7 +190,7 @@ static int check_gone(struct cli *cli, const struct whose *w, const Weir__QuotaR
 	const struct quota *q;
 	enum quota_key key;
 	struct view view;
-	int code = view_load(cli, &view);
+	int code = view_load_for_change(cli, &view);
 
 	if (code)
 		return CLI_FAILED;

@@ -61,7 +61,7 @@ int compat_reassign(struct cli *cli)
 		return compat_usage(cli, "Missing required argument \"[reassignment-json-file]\"");
 	if (needs_file && plan_read(cli, file, &plan))
 		return fail(arena_printf(&cli->mem, "Unable to read file %s", file).at);
-	if ((code = view_load(cli, &v)))
+	if ((code = view_load_for_change(cli, &v)))
 		return CLI_FAILED;
 	if (cli_switch(cli, "execute"))
 		code = execute(cli, &v, &plan);

@@ -72,7 +72,7 @@ int cmd_mirror_list(struct cli *cli)
 	};
 	struct mirror_state m = { .cli = cli };
 	struct out o;
-	int code = view_load(cli, &m.view);
+	int code = view_load_complete(cli, &m.view);
 
 	if (code)
 		return code;

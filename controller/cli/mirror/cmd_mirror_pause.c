@@ -239,7 +239,7 @@ static int32_t plan_repairs(const struct mirror_state *m, Weir__AlterMirrorTopic
 static int check_unchanged(const struct mirror_state *m, const Weir__AlterMirrorTopics *orders)
 {
 	struct view now;
-	int code = view_load(m->cli, &now);
+	int code = view_load_complete(m->cli, &now);
 
 	if (code)
 		return code;

@@ -168,7 +168,7 @@ static bool has_state_changed(struct cli *cli, const struct image_topic *t)
 	struct view view;
 	bool has_changed;
 
-	if (view_load(cli, &view))
+	if (view_load_complete(cli, &view))
 		return false;
 	now = image_topic_by_id(view.image, t->id);
 	has_changed = !now || !now->mirror || now->mirror->generation != t->mirror->generation;

@@ -29,12 +29,8 @@ int mirror_state_load(struct cli *cli, struct mirror_state *m)
 	int code, n = 0;
 
 	*m = (struct mirror_state){ .cli = cli };
-	if ((code = view_load(cli, &m->view)))
+	if ((code = view_load_complete(cli, &m->view)))
 		return code;
-	if (cli->is_orphan_told)
-		return cli_fail(cli, CLI_UNREACHABLE,
-				"the state of mirror %s is unknown without a controller of Weir",
-				cli->args[0]);
 	mirror_state_select(m, cli->args[0]);
 	if (!m->record && m->n_topics == 0)
 		return cli_fail(cli, CLI_MISSING, "no mirror %s; see: weir mirror list", m->name);

@@ -14,7 +14,7 @@ static int64_t kept_free(const struct view *v, int32_t broker)
 	struct dynamic_conf file = { 0 }, conf;
 	const char *by_default = dynamic_conf_row(STR("log.dir.free.bytes.min"))->def;
 
-	if (v->controller->id < 0 || parse_i64(str_of(by_default), &file.free_bytes_min))
+	if (!view_is_complete(v) || parse_i64(str_of(by_default), &file.free_bytes_min))
 		return 1;
 	dynamic_conf_of(&file, v->image, broker, &conf);
 	return conf.free_bytes_min;

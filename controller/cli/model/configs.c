@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 enum { ASK_MS = 3000 };
-enum { SOURCE_STATIC = 4, SOURCE_DEFAULT = 5 };
+enum { SOURCE_CLUSTER = 3, SOURCE_STATIC = 4, SOURCE_DEFAULT = 5 };
 
 int configs_resource(struct cli *cli, const char *text, struct config_resource *out)
 {
@@ -110,8 +110,10 @@ void configs_learn_cleanup(struct cli *cli, struct view *v, const char *topic)
 		    !str_eq(c->name, STR("retention.ms")) &&
 		    !str_eq(c->name, STR("retention.bytes")))
 			continue;
-		for (int32_t k = 0; k < c->n_synonyms; k++)
-			if (c->synonyms[k].source == SOURCE_STATIC)
+		/* Lowest precedence first.  A broker's view lacks the cluster's defaults. */
+		for (int32_t k = c->n_synonyms - 1; k >= 0; k--)
+			if (c->synonyms[k].source == SOURCE_STATIC ||
+			    (c->synonyms[k].source == SOURCE_CLUSTER && !view_is_complete(v)))
 				topic_conf_set(&v->fixed, c->name, c->synonyms[k].value);
 	}
 }

@@ -69,7 +69,7 @@ void health_judge(struct cli *cli, const struct view *v, struct health *h)
 	facts.clients = health_check_clients(cli, v);
 	health_of_cluster(&cli->mem, &facts, h);
 	/* The controllers' own words have the cause and the way out. */
-	for (int i = 0; i < h->n && v->controller->id < 0 && link_refusal(cli); i++)
+	for (int i = 0; i < h->n && !view_is_complete(v) && link_refusal(cli); i++)
 		if (strcmp(h->v[i].check, "controllers") == 0)
 			h->v[i].detail = cli_z(cli, str_of(link_refusal(cli)));
 }

@@ -104,7 +104,7 @@ int node_list_load(struct cli *cli, const struct view *v, struct node_list *list
 	int code;
 
 	*list = (struct node_list){ 0 };
-	if (v->controller->id >= 0 && (code = quorum_load(cli, &quorum)))
+	if (view_is_complete(v) && (code = quorum_load(cli, &quorum)))
 		return code;
 	for (int32_t i = 0; i < v->image->n_brokers; i++)
 		add_node(cli, v, list, describe_broker(cli, v, v->image->brokers[i]));

@@ -73,8 +73,7 @@ int partition_history_load(struct cli *cli, struct view *v, struct partition_his
 
 	if (!cli_partition_arg(cli, cli->args[0], &tp))
 		return CLI_USAGE;
-	cli->reads_log = true;
-	if ((code = view_load(cli, v)))
+	if ((code = view_load_complete(cli, v)))
 		return code;
 	name = cli_z(cli, tp.topic);
 	if ((code = view_has_topics(cli, v, &name, 1)))

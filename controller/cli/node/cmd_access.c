@@ -120,7 +120,7 @@ int cmd_node_token_revoke(struct cli *cli)
 static int check_new_user(struct cli *cli, const char *user)
 {
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = view_load_for_change(cli, &v);
 
 	if (code)
 		return code;

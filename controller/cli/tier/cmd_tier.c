@@ -138,7 +138,7 @@ static int cmd_tier_status(struct cli *cli)
 		code = bucket_open(&b, cli, &v);
 		code = code ? code : print_store(cli, &b);
 		bucket_close(&b);
-	} else if (v.controller->id < 0) {
+	} else if (!view_is_complete(&v)) {
 		code = cli_fail(cli, CLI_UNREACHABLE,
 				"only a controller describes remote logs: start one, or read the "
 				"store with --store or --store-config");

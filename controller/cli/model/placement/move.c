@@ -110,18 +110,59 @@ int move_submit(struct cli *cli, struct plan *plan, bool cancel, const Weir__Rea
 	return take_results(cli, plan, response, out);
 }
 
+static const struct image_partition *find_partition(const struct image *im,
+						    const struct plan_item *item)
+{
+	const struct image_topic *t = image_topic_named(im, item->topic);
+
+	return t ? image_partition(t, item->partition) : NULL;
+}
+
 int move_count(const struct image *im, const struct plan *plan)
 {
 	int n = 0;
 
 	for (int i = 0; i < plan->n; i++) {
-		const struct image_topic *t = image_topic_named(im, plan->v[i].topic);
-		const struct image_partition *p =
-			t ? image_partition(t, plan->v[i].partition) : NULL;
+		const struct image_partition *p = find_partition(im, &plan->v[i]);
 
 		n += p && image_is_moving(p);
 	}
 	return n;
+}
+
+void move_progress_init(struct move_progress *progress, struct arena *mem, const struct plan *plan)
+{
+	*progress = (struct move_progress){
+		.plan = plan,
+		.has_arrived = arena_must(mem, (size_t)plan->n * sizeof(bool) + 1),
+		.n_moving = plan->n,
+	};
+}
+
+/* The order is ignored: moving a leader changes it. */
+static bool has_same_brokers(const struct image_ids *a, const struct image_ids *b)
+{
+	return a->n == b->n && image_ids_without(a, b).n == 0;
+}
+
+void move_progress_update(struct move_progress *progress, const struct image *im)
+{
+	progress->n_moving = progress->n_diverted = 0;
+	for (int i = 0; i < progress->plan->n; i++) {
+		const struct plan_item *item = &progress->plan->v[i];
+		const struct image_partition *p = find_partition(im, item);
+
+		if (!p || progress->has_arrived[i]) /* a deleted topic has nothing left to move */
+			continue;
+		if (image_is_moving(p)) {
+			progress->n_moving++;
+		} else if (has_same_brokers(&p->replicas, &item->replicas)) {
+			progress->has_arrived[i] = true;
+		} else {
+			progress->n_diverted++;
+			progress->diverted = item;
+		}
+	}
 }
 
 /* ---- throttle ------------------------------------------------------------------------------ */
@@ -247,7 +288,7 @@ int move_unthrottle(struct cli *cli, const struct image *im, const struct plan *
 static int throttle_by_configs(struct cli *cli, const struct plan *plan)
 {
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = view_load_for_change(cli, &v);
 
 	if (!code)
 		code = alter(cli, v.image, plan, plan->rate);

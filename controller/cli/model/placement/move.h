@@ -15,5 +15,15 @@ must_check int move_check(struct cli *, const struct plan *, bool cancel,
 must_check int move_unthrottle(struct cli *, const struct image *, const struct plan *);
 /* Partitions of the plan that are still moving in this image. */
 int move_count(const struct image *, const struct plan *);
+/* A plan's partitions across successive images. */
+struct move_progress {
+	const struct plan *plan;
+	bool *has_arrived; /* for each item; a later move by somebody else does not undo it */
+	int n_moving;
+	int n_diverted;                   /* not moving, and on other brokers than planned */
+	const struct plan_item *diverted; /* one of those */
+};
+void move_progress_init(struct move_progress *, struct arena *, const struct plan *);
+void move_progress_update(struct move_progress *, const struct image *);
 /* The plan as what would be: a ReassignmentList. */
 void move_print_plan(struct cli *, const struct plan *);

@@ -97,7 +97,7 @@ int trash_collect(struct cli *cli, const struct view *v, const char *topic, stru
 				message.at ? message.at : "");
 		out->n_too_old += error == KERR_INVALID_REQUEST;
 		out->n_silent += error && error != KERR_INVALID_REQUEST;
-		out->lacks_store |= !error && lists[i]->is_tiered && v->controller->id < 0;
+		out->lacks_store |= !error && lists[i]->is_tiered && !view_is_complete(v);
 		n += error ? 0 : lists[i]->n_entries;
 	}
 	n += (size_t)meta_rows_n(im->remote_logs);

@@ -294,7 +294,7 @@ static int check_remote_logs_kept(const struct restore *r)
 	struct view now;
 	int code = CLI_OK;
 
-	if (!has_remote(r) || (code = view_load(r->cli, &now)))
+	if (!has_remote(r) || (code = view_load_complete(r->cli, &now)))
 		return code;
 	for (int32_t p = 0; !code && p < r->n; p++) {
 		const struct remote_log *was = find_remote(r, p);
@@ -406,7 +406,7 @@ static int check_cuts_recorded(const struct restore *r)
 	bool is_recorded = false;
 	struct view now;
 
-	if (view_load(r->cli, &now) == CLI_OK) {
+	if (view_load_complete(r->cli, &now) == CLI_OK) {
 		const struct image_topic *t = image_topic_by_id(now.image, r->id);
 
 		is_recorded = t && t->n_partitions > 0 && image_partition(t, 0)->cuts.n > 0;

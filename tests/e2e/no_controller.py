@@ -1,0 +1,152 @@
+#!/usr/bin/python3
+"""no_controller.py - metadata that only a controller has is never taken for absent while no controller responds.
+
+every_command.py runs each command once without a controller.  These tests add the states that its cluster lacks, and a
+controller that goes or comes in the middle of a command.
+"""
+import contextlib
+import json
+import os
+import pathlib
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, test, wait_for
+
+UNREACHABLE = 3
+
+
+def run(c, line):
+    first, *rest = line.format(dir=c.dir).split()
+    if first.startswith("kafka-"):
+        return subprocess.run([first, "--bootstrap-server", c.bootstrap, *rest], executable=WEIR, capture_output=True, text=True,
+                              timeout=45 * PATIENCE)
+    return c.weir(first, *rest, check=False)
+
+
+def run_all(c, lines):
+    with ThreadPoolExecutor(8) as pool:
+        return dict(zip(lines, pool.map(lambda line: run(c, line), lines), strict=True))
+
+
+@contextlib.contextmanager
+def start(c, *words):
+    """Yields the process and the file that has its stdout and stderr."""
+    path = pathlib.Path(c.dir, "output")
+    with path.open("w") as output, subprocess.Popen([WEIR, *words, "-b", c.nodes[1]["address"]], stdout=output, stderr=output) as process:
+        try:
+            yield process, path
+        finally:
+            process.kill()
+
+
+def stop_controller(c):
+    c.kill(101)
+    wait_for(lambda: "no controller" in c.weir("topics", "list").stderr, 30, "the brokers to lose the controller")
+
+
+@contextlib.contextmanager
+def start_stuck_move(c, *flags):
+    """A move of t-0 from broker 1 to broker 2, which would take hours."""
+    records = pathlib.Path(c.dir, "records")
+    records.write_text(("a" * 1000 + "\n") * 20000)
+    c.weir("topics", "create", "t", "--replicas", "1")
+    c.weir("topics", "produce", "t", str(records))
+    with start(c, "replicas", "reassign", "--topics", "t", "--to", "2", "--throttle", "1kB/s", *flags) as (process, output):
+        wait_for(lambda: "moves" in output.read_text(), 30, "the move to begin")
+        yield process, output
+
+
+@test
+def no_list_is_empty_for_lack_of_a_controller():
+    shows = {
+        "replicas status": "t-0",
+        "replicas cancel --dry-run": "t-0",
+        "configs list": "groups/g",
+        "configs list brokers/": "99999999",
+        "configs get brokers/": "99999999",
+        "metadata ls /": "features",
+        "metadata cat /configs": "99999999",
+        "metadata diff {dir}/saved.weir": "no difference",
+        "kafka-configs --describe --entity-type clients": "producer_byte_rate",
+        "kafka-reassign-partitions --list": "t-0",
+        "kafka-reassign-partitions --verify --reassignment-json-file {dir}/plan.json": "still in progress",
+    }
+    with Cluster(2) as c:
+        c.weir("configs", "set", "brokers/", "log.retention.ms=99999999")
+        c.weir("configs", "set", "groups/g", "share.record.lock.duration.ms=45s")
+        c.weir("quotas", "set", "--client-id", "app", "produce=1MB/s")
+        pathlib.Path(c.dir, "plan.json").write_text(json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [2]}]}))
+        with start_stuck_move(c, "--no-wait"):
+            c.weir("metadata", "snapshot", "save", f"{c.dir}/saved.weir")
+            expect_eq([line for line, done in run_all(c, shows).items() if done.returncode or shows[line] not in done.stdout], [],
+                      "wrong results with a controller")
+            stop_controller(c)
+            expect_eq({line: done.stdout for line, done in run_all(c, [*shows, "replicas cancel"]).items()
+                       if done.returncode <= 0 or done.stdout or "controller" not in done.stderr}, {}, "results without a controller")
+        c.restart(101)
+
+
+@test
+def a_move_is_not_done_because_the_controller_is_gone():
+    with Cluster(2) as c, start_stuck_move(c) as (process, output):
+        c.kill(101)
+        wait_for(lambda: "no controller" in output.read_text() or process.poll() is not None, 30, "the command to lose the controller")
+        c.restart(101)
+        wait_for(lambda: c.weir("replicas", "status", check=False).returncode == 0, 30, "the controller to be back")
+        expect(process.poll() is None, f"it ended while the move was stuck: {output.read_text()}")
+        c.weir("configs", "unset", "topics/t", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
+        expect_eq(process.wait(60 * PATIENCE), 0, f"exit code after {output.read_text()}")
+        expect_eq(c.partition("t")["replicas"], [2], "replicas when the command has ended")
+
+
+@test
+def a_cancelled_move_is_not_done():
+    with Cluster(2) as c, start_stuck_move(c) as (process, output):
+        c.weir("replicas", "cancel")
+        expect_eq((process.wait(60 * PATIENCE), "cancelled or replaced" in output.read_text()), (1, True), output.read_text())
+
+
+@test
+def a_change_is_decided_with_the_metadata_of_the_controller_that_makes_it():
+    with Cluster(1) as c:
+        password = pathlib.Path(c.dir, "password")
+        password.write_text("a-password")
+        c.weir("users", "add", "alice", "--password-file", str(password))
+        stop_controller(c)
+        with start(c, "users", "add", "alice", "--password-file", str(password), "--iterations", "5000", "--timeout", "600") as (process, output):
+            expect_eq(c.weir("users", "list", check=False).returncode, UNREACHABLE, "a list meanwhile")
+            c.restart(101)
+            expect(process.wait(60 * PATIENCE) != 0 and "exists" in output.read_text(), output.read_text())
+        expect_eq({user["iterations"] for user in c.json("users", "list")["items"]}, {4096}, "iterations of the existing password")
+
+
+@test
+def no_unclean_election_is_advised_without_a_controller():
+    with Cluster(2) as c:
+        c.weir("topics", "create", "t", "--replicas", "2")
+        c.kill(2)
+        wait_for(lambda: c.partition("t")["leader"] in (None, -1), 30, "the partition to go offline")
+        expect("waits for broker 2" in c.weir("cluster", "health", check=False).stdout + c.weir("partitions", "describe", "t-0", check=False).stdout,
+               "the controller does not name the eligible replica")
+        stop_controller(c)
+        for done in run_all(c, ["partitions describe t-0", "topics describe t", "cluster health"]).values():
+            expect("--unclean" not in done.stdout + done.stderr, done.stdout + done.stderr)
+        c.restart(101)
+        c.restart(2)
+
+
+@test
+def the_default_cleanup_policy_is_known_without_a_controller():
+    with Cluster(1) as c:
+        c.weir("configs", "set", "brokers/", "log.cleanup.policy=compact")
+        c.weir("topics", "create", "t")
+        stop_controller(c)
+        expect_eq([row["partition"] for row in c.json("topics", "compaction")["items"]], ["t-0"], "compacted partitions")
+        c.restart(101)
+
+
+if __name__ == "__main__":
+    main()
