@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "broker/log/journal/append_buffer.h"
+#include "broker/log/journal/log_journal.h"
 #include "broker/shard/partition/partition.h"
 #include "tests/sim/faults/unplug.h"
 #include "tests/sim/world/disk.h"
@@ -501,6 +502,16 @@ static bool evict_it(struct strike *k)
 	return true;
 }
 
+/* Rule 52 demands every durable record, so those may be damaged only while a replay restores them.
+ * A revoked journal id leaves the synced segment as their only copy, and so does the flush that
+ * replaces the id after a roll.  In both cases the recovery point is still below them. */
+static int64_t find_first_damageable(const struct plog *l)
+{
+	bool is_replayed = plog_pins_journal(l) && !plog_flushes(l);
+
+	return is_replayed ? plog_recovery_point(l) : plog_durable_end(l);
+}
+
 /* Where a start looks after a kill: nothing reads again what lies below the recovery point until
  * somebody asks for it. */
 static struct partition *any_unsynced(const struct strike *k, struct plog_read *where)
@@ -516,7 +527,7 @@ static struct partition *any_unsynced(const struct strike *k, struct plog_read *
 
 			if (!p || plog_failed(p->log) || n++ > k->fault->n % 3 ||
 			    plog_write_buffer(p->log) || /* damage needs bytes in the file */
-			    observe_span(p->log, plog_recovery_point(p->log), plog_end(p->log),
+			    observe_span(p->log, find_first_damageable(p->log), plog_end(p->log),
 					 INT32_MAX, true, &part) ||
 			    part.n == 0)
 				continue;
