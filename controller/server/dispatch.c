@@ -79,7 +79,7 @@ static void session_call(void *arg, struct rpc *rpc, uint64_t id, const Protobuf
 	struct node *n = s->node;
 	const Weir__Request *q = (const Weir__Request *)(const void *)m;
 	take_request *take = taker_of(q);
-	bool may_look = take == rpc_describe_call && quorum_is_current(n->quorum);
+	bool may_serve = take == rpc_describe_call ? quorum_is_current(n->quorum) : n->is_active;
 	bool must_resign = q->body_case == WEIR__REQUEST__BODY_REGISTER_BROKER &&
 			   stale_log_note_broker(n, q->register_broker);
 
@@ -91,7 +91,7 @@ static void session_call(void *arg, struct rpc *rpc, uint64_t id, const Protobuf
 				 "this controller does not support the request");
 	else if (q->body_case == WEIR__REQUEST__BODY_DESCRIBE_QUORUM ||
 		 take == session_audit_search ||
-		 ((n->is_active || may_look) && !must_resign && !stale_log_refuses(n, q)))
+		 (may_serve && !must_resign && !stale_log_refuses(n, q)))
 		take(s, id, q);
 	else
 		node_refuse(n, rpc, id);

@@ -351,6 +351,8 @@ static void asked(void *arg, struct http_ask *a)
 		answer_ready(s->node, a);
 	else if (console_answer(a))
 		return;
+	else if (!quorum_is_current(s->node->quorum))
+		http_say(a, 503, "This controller has not caught up with the metadata log yet.");
 	else if (is_guarded(s->node))
 		http_say(a, 403,
 			 "This cluster is secured, and a controller does not authenticate HTTP "

@@ -423,8 +423,9 @@ static void send_elsewhere(struct waiting *w)
 	else if (n->behind.has_resigned)
 		text_printf(&t, "controller %d is not active: a broker has seen newer metadata",
 			    n->options->id);
-	else if (leader == n->options->id) /* it waited here while we were elected */
-		text_printf(&t, "controller %d was just elected: retry", leader);
+	else if (leader == n->options->id)
+		text_printf(&t, "controller %d was just elected, and commits its first record",
+			    leader);
 	else if (leader >= 0)
 		text_printf(&t, "controller %d is not active, %d is", n->options->id, leader);
 	else

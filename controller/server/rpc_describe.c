@@ -87,7 +87,7 @@ void rpc_describe_controller(struct node *n, Weir__Response *out)
 	c->log_end = mlog_end(n->log);
 	c->committed = im->offset;
 	c->has_active = true;
-	c->active = quorum_leader(n->quorum);
+	c->active = quorum_is_current(n->quorum) ? quorum_leader(n->quorum) : -1;
 	c->has_unclean_elections = c->has_uptime_ms = true;
 	c->unclean_elections = n->n_unclean;
 	c->uptime_ms = (env_mono_us(n->env) - n->started_us) / 1000;

@@ -13,7 +13,9 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, test, wait_for
+from disks import tampered
+from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, require_tools, test, wait_for
+from lib.web import CONTROLLER_CONF, get
 
 UNREACHABLE = 3
 
@@ -146,6 +148,31 @@ def the_default_cleanup_policy_is_known_without_a_controller():
         stop_controller(c)
         expect_eq([row["partition"] for row in c.json("topics", "compaction")["items"]], ["t-0"], "compacted partitions")
         c.restart(101)
+
+
+@test
+def a_new_leader_shows_no_metadata_before_its_first_commit():
+    require_tools("strace")
+    with Cluster(1, controllers=3, controller_conf=CONTROLLER_CONF) as c:
+        c.weir("topics", "create", "known")
+        for node in (101, 102, 103):
+            c.kill(node)
+        c.weir("local", "restart", "101", check=False)
+        c.refresh()
+        addresses = ",".join(c.nodes[node]["address"] for node in (101, 102))
+
+        def shows_topics():
+            status, _, body = get(c, 101, "/v1/partitions")
+            expect(status == 503 or "known" in body, f"HTTP {status}: {body}")
+            done = subprocess.run([WEIR, "topics", "list", "-o", "name", "--controller", addresses], capture_output=True, text=True,
+                                  timeout=45 * PATIENCE)
+            expect(done.returncode == UNREACHABLE or done.stdout == "known\n", f"exit code {done.returncode}: {done.stdout}{done.stderr}")
+            return status == 200 and done.returncode == 0
+        with tampered(c.nodes[101]["pid"], "fdatasync", "delay_exit=700ms"), ThreadPoolExecutor(1) as pool:
+            restart = pool.submit(c.restart, 102)
+            wait_for(shows_topics, 60, "the controllers to show the topics")
+            restart.result()
+        c.restart(103)
 
 
 if __name__ == "__main__":

@@ -281,6 +281,13 @@ static const char *refusal_in(const Weir__Status *s)
 	return is_denied || (s->has_answered_by && !s->has_active_controller) ? s->message : NULL;
 }
 
+/* A controller that was just started or elected knows the active one, but shows no metadata yet.
+ * The request goes there, and is retried. */
+static bool is_catching_up(struct target to, const Weir__Status *s)
+{
+	return to.is_controller && s->code == KERR_NOT_CONTROLLER && s->has_active_controller;
+}
+
 /* A node may take the connection and never answer (paused), or not know the api: a small question
  * first, so that the next one is tried in time. */
 static enum err try_target(struct cli *cli, struct cli_link *link, struct target to,
@@ -302,12 +309,12 @@ static enum err try_target(struct cli *cli, struct cli_link *link, struct target
 		e = link->is_read ? ask_both(cli, link, &request, deadline_ms, &response)
 				  : link_exchange(cli, link, &request, deadline_ms, &response);
 	link->has_heard = !e;
-	if (!e && response->status->code != KERR_NONE) {
+	if (!e && response->status->code != KERR_NONE && !is_catching_up(to, response->status)) {
 		e = ERR_REFUSED;
 		link->refusal = refusal_in(response->status);
 	}
 	if (!e) {
-		link->probed = response;
+		link->probed = response->status->code == KERR_NONE ? response : NULL;
 		*active = active_of(cli, response->status);
 	}
 	if (e) {

@@ -190,10 +190,17 @@ int64_t quorum_committed(const struct quorum *q)
 
 /* What a leader of a later term than all it has itself may still be missing is little: it is shown
  * with the term it is of. */
+/* The commit position is not stored: after a start it is the snapshot's.  A new leader learns the
+ * true one by committing a record of its own term (6.4). */
 bool quorum_is_current(const struct quorum *q)
 {
-	return q->has_raft && q->raft.commit > 0 &&
-	       (q->raft.leader >= 0 || q->raft.commit > q->raft.snapshot);
+	const struct raft *r = &q->raft;
+
+	if (!q->has_raft || r->commit == 0)
+		return false;
+	if (r->leader >= 0 && raft_log_term(&r->log, r->commit) == r->term)
+		return true;
+	return r->role != RAFT_LEADER && r->commit > r->snapshot;
 }
 
 /* ---- beginning ------------------------------------------------------------------------------- */

@@ -89,7 +89,9 @@ struct quorum_traffic {                          /* raft's messages, since the s
 struct quorum_traffic quorum_traffic(const struct quorum *);
 int64_t quorum_term(const struct quorum *);
 int64_t quorum_committed(const struct quorum *);
-bool quorum_is_current(const struct quorum *);   /* something was committed by a leader now known */
+/* Whether the committed state may be shown.  A leader's then has every acknowledged change; a
+ * standby's may lag, but is not merely the one that it started with. */
+bool quorum_is_current(const struct quorum *);
 /* The leader put a batch into the log: raft hears of it at the end of the turn. */
 void quorum_appended(struct quorum *);
 /* The node's snapshot was saved; the log's start may have moved. */
