@@ -335,16 +335,23 @@ def blocks_ahead_go_back_after_a_kill():
     """A log that grows fast has blocks before it needs them; its size is what was written."""
     with Cluster(brokers=1) as c:
         c.create("t", [[1]], min_insync_replicas=1)
-        expect_eq([e for e in fill_by_producing(c, "t", n=400, size=100000) if e], [], "what was refused")
-        size, spare = log_of(c, 1)
-        expect_eq(size, len(c.log_bytes(1, "t")), "the file's size")
-        if spare < 1 << 20:
+        if subprocess.run(["fallocate", "--keep-size", "--length", "1M", f"{c.nodes[1]['dir']}/broker.properties"],
+                          stderr=subprocess.DEVNULL).returncode:
             raise Skipped("this file system preallocates no blocks")
+        results = []
+        for n in (400, *[50] * 20):    # a round may end with its preallocated blocks nearly used up
+            results += fill_by_producing(c, "t", n=n, size=100000)
+            size, spare = log_of(c, 1)
+            if spare >= 1 << 20:
+                break
+        expect_eq([e for e in results if e], [], "refused records")
+        expect(spare >= 1 << 20, f"only {spare} bytes are preallocated")
+        expect_eq(size, len(c.log_bytes(1, "t")), "the file's size")
         c.kill(1)
         c.restart(1)
         wait_for(lambda: log_of(c, 1)[1] < 1 << 16, 20, "the room to go back")
         expect_eq(log_of(c, 1)[0], size, "the log's size after the kill")
-        expect_eq(len(values(c, "t")), 400, "records")
+        expect_eq(len(values(c, "t")), len(results), "records")
 
 
 @test
