@@ -288,7 +288,7 @@ def check_restore(c):
         pass
     c.undo()
     expect(not os.path.exists(newer), "a file is newer than the copy")
-    wait_for(lambda: "copied from a running broker" in c.log_text(node), 30, "the broker to notice the copy")
+    wait_for(lambda: "files copied from" in c.log_text(node), 30, "the broker to notice the copy")
     expect(not os.path.exists(f"{c.nodes[node]['dir']}/old-copy"), "the copy is left")
     c.inject("power-loss", node)    # the restored files must have reached the disk
     c.undo()

@@ -7,12 +7,11 @@
 
 #include "broker/log/adopt.h"
 #include "broker/log/format/checkpoint.h"
+#include "broker/log/format/clean_marker.h"
 #include "broker/log/format/logdir.h"
 #include "broker/log/format/meta_properties.h"
 #include "broker/log/journal/journal.h"
 #include "common/base/map.h"
-
-#define CLEAN_MARKER ".kafka_cleanshutdown"
 
 struct known {
 	struct verify_log log;
@@ -57,7 +56,7 @@ enum err verify_dir(struct verify *v, const char *dir)
 		e = verify_list(v, place.dir, &w.names);
 	if (e != ERR_OK)
 		return e;
-	w.was_closed = has_file(v, place.dir, CLEAN_MARKER);
+	w.was_closed = has_file(v, place.dir, CLEAN_MARKER_FILE);
 	v->journals += !w.was_closed && has_file(v, place.dir, JOURNAL_FILE);
 	check_journal(&w);
 	strmap_init(&w.logs, 1);

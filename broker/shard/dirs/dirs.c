@@ -135,15 +135,15 @@ bool dirs_check(struct dirs *d, int dir)
 	return !atomic_load(&d->v[dir].offline);
 }
 
-static void want_all_markers_removed(struct dirs *d)
+static void want_all_markers_revoked(struct dirs *d)
 {
 	for (int i = 0; i < d->n; i++)
-		if (!atomic_exchange(&d->v[i].marker_removal.is_wanted, true))
-			atomic_store(&d->v[i].marker_removal.is_due, true);
+		if (!atomic_exchange(&d->v[i].marker_revocation.is_wanted, true))
+			atomic_store(&d->v[i].marker_revocation.is_due, true);
 }
 
 /* What the kernel still shows of a failed directory need not be on the device. */
-static void remove_marker(struct dirs *d, int dir)
+static void revoke_marker(struct dirs *d, int dir)
 {
 	if (!is_there(d, dir))
 		log_error("dirs",
@@ -157,20 +157,20 @@ static void remove_marker(struct dirs *d, int dir)
 		  "the failure cannot be recorded in this log directory: the broker records it in "
 		  "the other log directories, if any",
 		  F_Z("path", d->v[dir].path));
-	want_all_markers_removed(d);
+	want_all_markers_revoked(d);
 }
 
-static void run_marker_removal(struct job *job)
+static void run_marker_revocation(struct job *job)
 {
-	struct dir *v = CONTAINER_OF(job, struct dir, marker_removal.job);
-	struct dirs *d = v->marker_removal.dirs;
+	struct dir *v = CONTAINER_OF(job, struct dir, marker_revocation.job);
+	struct dirs *d = v->marker_revocation.dirs;
 
-	remove_marker(d, (int)(v - d->v));
+	revoke_marker(d, (int)(v - d->v));
 }
 
-static void finish_marker_removal(struct job *job)
+static void finish_marker_revocation(struct job *job)
 {
-	struct marker_removal *r = CONTAINER_OF(job, struct marker_removal, job);
+	struct marker_revocation *r = CONTAINER_OF(job, struct marker_revocation, job);
 
 	r->is_busy = false;
 	dirs_record_failures(r->dirs);
@@ -179,17 +179,17 @@ static void finish_marker_removal(struct job *job)
 void dirs_record_failures(struct dirs *d)
 {
 	for (int i = 0; i < d->n; i++)
-		if (d->v[i].marker_removal.is_busy && dirs_is_stalled(d, i))
-			want_all_markers_removed(d);
+		if (d->v[i].marker_revocation.is_busy && dirs_is_stalled(d, i))
+			want_all_markers_revoked(d);
 	for (int i = 0; i < d->n; i++) {
-		struct marker_removal *r = &d->v[i].marker_removal;
+		struct marker_revocation *r = &d->v[i].marker_revocation;
 
 		if (r->is_busy || !atomic_exchange(&r->is_due, false))
 			continue;
 		r->is_busy = true;
 		r->dirs = d;
-		r->job = (struct job){ .work = run_marker_removal,
-				       .done = finish_marker_removal,
+		r->job = (struct job){ .work = run_marker_revocation,
+				       .done = finish_marker_revocation,
 				       .disk = dirs_get_disk(i) };
 		env_submit(d->env, &r->job);
 	}
@@ -211,15 +211,15 @@ void dirs_fail(struct dirs *d, int dir)
 {
 	if (atomic_exchange(&d->v[dir].offline, true))
 		return;
-	atomic_store(&d->v[dir].marker_removal.is_wanted, true);
+	atomic_store(&d->v[dir].marker_revocation.is_wanted, true);
 	if (d->is_serving) {
-		atomic_store(&d->v[dir].marker_removal.is_due, true);
+		atomic_store(&d->v[dir].marker_revocation.is_due, true);
 		nudge_send(d->env, &d->failed);
 	} else {
-		remove_marker(d, dir);
+		revoke_marker(d, dir);
 		for (int i = 0; i < d->n; i++)
-			if (atomic_exchange(&d->v[i].marker_removal.is_due, false))
-				remove_marker(d, i);
+			if (atomic_exchange(&d->v[i].marker_revocation.is_due, false))
+				revoke_marker(d, i);
 	}
 	log_error("dirs", "a log directory failed and is offline until restart",
 		  F_Z("path", d->v[dir].path));
@@ -231,10 +231,11 @@ static enum err write_marker(struct dirs *d, int dir, int64_t broker_epoch)
 	struct dir *v = &d->v[dir];
 	enum err e;
 
-	if (atomic_load(&v->marker_removal.is_wanted))
+	if (atomic_load(&v->marker_revocation.is_wanted))
 		return ERR_OK;
 	e = run_marker_write(d->env, v->path, broker_epoch);
-	return atomic_load(&v->marker_removal.is_wanted) ? run_marker_revoke(d->env, v->path) : e;
+	return atomic_load(&v->marker_revocation.is_wanted) ? run_marker_revoke(d->env, v->path)
+							    : e;
 }
 
 void dirs_fill(struct dirs *d, int dir)
@@ -315,7 +316,7 @@ void dirs_record_epoch(struct dirs *d, int dir, int64_t broker_epoch)
 		dirs_fail(d, dir);
 }
 
-/* A failure is noted by removing markers, and that may have happened meanwhile. */
+/* A failure is noted by revoking markers, and that may have happened meanwhile. */
 void dirs_renew_marker(struct dirs *d, int dir)
 {
 	if (dirs_any_offline(d) || run_marker_renew(d->env, d->v[dir].path) != ERR_OK)

@@ -30,8 +30,8 @@ struct dirs_row {        /* a partition directory found at start */
 	bool is_claimed; /* a partition of this process has the path; under dirs_name_take */
 	char text[];
 };
-/* A failure is recorded by removing a run marker, in a job of the directory that has it. */
-struct marker_removal {
+/* A failure is recorded by revoking a run marker, in a job of the directory that has it. */
+struct marker_revocation {
 	struct job job;
 	struct dirs *dirs;
 	_Atomic bool is_wanted; /* stays set: the marker must not come back */
@@ -69,7 +69,7 @@ struct dir {
 	/* The offset checkpoints on disk are of then, or later; 0: of an earlier process. */
 	_Atomic int64_t checkpointed_ms;
 	_Atomic int64_t seen_offset; /* replicas assigned up to here may open (seen_position.h) */
-	struct marker_removal marker_removal;
+	struct marker_revocation marker_revocation;
 };
 #define DIRS_NAMES 4096
 struct dirs {

@@ -166,8 +166,8 @@ static enum err distrust_copy(struct env *env, struct dir *dir)
 	if (!e && dir->was_clean)
 		e = small_file_remove(env, dir->path, CHECKPOINT_LOG_START);
 	log_warn("dirs",
-		 "this directory has files copied from a running broker: its replicas must catch "
-		 "up before they may lead",
+		 "this directory has files copied from a backup or another broker: its replicas "
+		 "must catch up before they may lead",
 		 F_Z("path", dir->path));
 	return e == ERR_NOSPACE ? ERR_OK : e;
 }
