@@ -112,6 +112,33 @@ def a_cancelled_move_is_not_done():
 
 
 @test
+def a_deleted_partition_has_not_moved():
+    with Cluster(2) as c, start_stuck_move(c) as (process, output):
+        c.weir("topics", "delete", "t", "--yes")
+        expect_eq(process.wait(60 * PATIENCE), 0, output.read_text())
+        expect("1 of 1 partitions were deleted" in output.read_text() and "done   0 partitions" in output.read_text(), output.read_text())
+
+
+@test
+def nothing_is_decided_from_a_controller_without_a_quorum():
+    with Cluster(1, controllers=3) as c:
+        c.weir("topics", "create", "old")
+
+        def run_at_103(line):
+            return subprocess.run([WEIR, *line.split(), "--controller", c.nodes[103]["address"]], cwd=c.dir, capture_output=True, text=True,
+                                  timeout=45 * PATIENCE)
+        c.kill(101)
+        c.kill(102)
+        wait_for(lambda: "no controller is active" in run_at_103("topics list").stderr, 30, "a note on the list of the last controller")
+        for line in ("backup create backup", "replicas cancel", "replicas set-factor old 1", "leaders balance"):
+            done = run_at_103(line)
+            expect(done.returncode == UNREACHABLE and not done.stdout and "out of date" in done.stderr, f"{line}: {done}")
+        expect_eq(run_at_103("metadata snapshot save saved.weir").returncode, 0, "saving the metadata for a recovery")
+        c.weir("local", "restart", "101", check=False)
+        c.restart(102)
+
+
+@test
 def a_change_is_decided_with_the_metadata_of_the_controller_that_makes_it():
     with Cluster(1) as c:
         password = pathlib.Path(c.dir, "password")

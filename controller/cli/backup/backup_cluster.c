@@ -42,7 +42,7 @@ int backup_cluster_reload(struct backup_cluster *c)
 {
 	if (c->view.image)
 		view_fini(&c->view);
-	return view_load_complete(c->cli, &c->view);
+	return view_load_for_change(c->cli, &c->view);
 }
 
 int64_t backup_epoch_sum(const struct backup_cluster *c, const char *topic)

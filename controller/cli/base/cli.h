@@ -91,8 +91,8 @@ struct compat_tool;
 /* A broker's Kafka responses stand in for a missing controller only with METADATA_BASIC. */
 enum metadata_need {
 	METADATA_BASIC,
-	METADATA_COMPLETE,   /* waits briefly for a controller */
-	METADATA_FOR_CHANGE, /* waits as long as the change itself would */
+	METADATA_COMPLETE,   /* waits briefly for any controller */
+	METADATA_FOR_CHANGE, /* waits for the active one, as long as the change itself would */
 };
 struct cli {
 	const char *program; /* what to write to run us again: "weir", or the path that was used */
@@ -127,6 +127,7 @@ struct cli {
 	bool reads_state;  /* whoever looks for the link will ask for the snapshot next */
 	enum metadata_need metadata_need; /* view_load_complete sets it for one call */
 	bool is_orphan_told; /* that no controller answers */
+	bool is_standby_told; /* that the metadata is a standby's */
 	bool is_part_told;   /* that there may be more than is shown */
 	int32_t silent_brokers[CLI_SILENT_MAX]; /* that a warning has named */
 	int n_silent_brokers;

@@ -38,6 +38,8 @@ static int fail_silent(struct cli *, const Weir__Request *, const char *what, en
 static struct target active_of(struct cli *, const Weir__Status *);
 static int call(struct cli *, const Weir__Request *, const char *what, Weir__Response **);
 static int check_status(struct cli *, const Weir__Response *, const char *what);
+static bool is_from_standby(const Weir__Status *);
+static const char *describe_standby(struct cli *, const Weir__Status *);
 static bool is_look(const Weir__Request *);
 static bool can_broker_serve(const struct cli *, const Weir__Request *);
 static enum err ask_link(struct cli *, const Weir__Request *, int64_t deadline_ms,
@@ -118,12 +120,42 @@ static int call(struct cli *cli, const Weir__Request *request, const char *what,
 		if (e)
 			return fail_silent(cli, request, what, e);
 		status = (*out)->status;
+		if (cli->metadata_need == METADATA_FOR_CHANGE && is_from_standby(status)) {
+			drop_link(cli);
+			if (cli_now_ms() >= began_ms + choose_controller_wait_ms(cli, request))
+				return cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what,
+						describe_standby(cli, status));
+			continue;
+		}
 		if (status->code != KERR_NOT_CONTROLLER ||
 		    cli_now_ms() + ASK_AGAIN_MS >= began_ms + cli->timeout_ms)
 			break;
 		wait_for_active(cli, status, what, &was_told);
 	}
+	if (request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT && is_from_standby(status) &&
+	    !cli->is_standby_told) {
+		fprintf(stderr, "note: %s\n", describe_standby(cli, status));
+		cli->is_standby_told = true;
+	}
 	return CLI_OK;
+}
+
+/* A controller that is not active serves reads too, however far it lags. */
+static bool is_from_standby(const Weir__Status *s)
+{
+	return s->code == KERR_NONE && s->has_answered_by &&
+	       !(s->has_active_controller && s->active_controller == s->answered_by);
+}
+
+static const char *describe_standby(struct cli *cli, const Weir__Status *s)
+{
+	return arena_printf(&cli->mem,
+			    "%s, and the metadata of controller %d may be out of date; see: weir "
+			    "quorum describe",
+			    s->has_active_controller ? "the active controller does not respond"
+						     : "no controller is active",
+			    s->answered_by)
+		.at;
 }
 
 /* A broker reconnects up to a second after a controller has started, so a request waits briefly

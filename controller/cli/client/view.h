@@ -20,7 +20,7 @@ struct view {
  * it must use one of the next two, which fail instead, or check view_is_complete. */
 must_check int view_load(struct cli *, struct view *);
 must_check int view_load_complete(struct cli *, struct view *);
-/* Before a change that the controller makes: waits for a controller as long as the change would. */
+/* To decide a change: only from the active controller, and waits as long as the change would. */
 must_check int view_load_for_change(struct cli *, struct view *);
 bool view_is_complete(const struct view *); /* from a controller or a file, not from a broker */
 bool view_is_current(const struct view *);  /* and an active controller was known */

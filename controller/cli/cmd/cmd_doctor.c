@@ -117,8 +117,9 @@ static void check_broker(struct doctor *d, const struct view *v, const struct im
 
 	if (b->is_fenced || b->n_endpoints == 0) {
 		say(d, what, GRADE_CRITICAL,
-		    "the controller receives no heartbeats from this broker; see: weir brokers "
-		    "describe");
+		    b->is_held ? "it is fenced by hand; see: weir brokers unfence"
+			       : "the controller receives no heartbeats from this broker; see: "
+				 "weir brokers describe");
 		return;
 	}
 	at = cluster_find_address(cli, b->id);

@@ -339,7 +339,7 @@ static void item_row(struct out *o, const struct plan_item *p, const char *resul
 
 /* A move is over when the controller has removed the old replicas, not when the last record was
  * copied.  Moves continue while no controller is active, and so does the wait. */
-static int wait_for_moves(struct cli *cli, const struct plan *plan, int64_t wait_ms)
+static int wait_for_moves(struct cli *cli, const struct plan *plan, int64_t wait_ms, int *n_moved)
 {
 	int64_t deadline_ms = cli_now_ms() + wait_ms;
 	struct move_progress progress;
@@ -352,13 +352,19 @@ static int wait_for_moves(struct cli *cli, const struct plan *plan, int64_t wait
 		int code = view_load(cli, &v);
 
 		if (code)
-			return code;
+			return cli_fail(cli, code,
+					"stopped waiting, but the reassignment continues; see: "
+					"weir replicas status -w");
 		if ((is_known = view_is_current(&v)))
 			move_progress_update(&progress, v.image);
 		view_fini(&v);
 		if (progress.n_moving == 0 || cli_now_ms() >= deadline_ms)
 			break;
 	}
+	*n_moved = plan->n - progress.n_deleted;
+	if (progress.n_deleted > 0)
+		fprintf(stderr, "note: %d of %d partitions were deleted before they had moved\n",
+			progress.n_deleted, plan->n);
 	if (progress.n_moving > 0)
 		return cli_fail(cli, CLI_UNREACHABLE,
 				"%d of %d partitions %s after %s; the reassignment continues: "
@@ -431,7 +437,7 @@ static int end_throttle(struct cli *cli, const struct plan *plan)
 static int finish(struct cli *cli, const struct plan *plan, int64_t began_ms)
 {
 	int64_t wait_ms;
-	int code;
+	int code, n_moved = 0;
 
 	if (cli_switch(cli, "no-wait")) {
 		if (out_is_for_people(cli))
@@ -443,10 +449,10 @@ static int finish(struct cli *cli, const struct plan *plan, int64_t began_ms)
 	}
 	if (!cli_duration(cli, "wait", WAIT_MS, &wait_ms))
 		return CLI_USAGE;
-	if ((code = wait_for_moves(cli, plan, wait_ms)))
+	if ((code = wait_for_moves(cli, plan, wait_ms, &n_moved)))
 		return code;
 	if (out_is_for_people(cli))
-		printf("done   %d partition%s in %s\n", plan->n, plan->n == 1 ? "" : "s",
+		printf("done   %d partition%s in %s\n", n_moved, n_moved == 1 ? "" : "s",
 		       text_of_duration(cli, cli_now_ms() - began_ms));
 	return end_throttle(cli, plan);
 }

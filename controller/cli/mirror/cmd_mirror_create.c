@@ -194,7 +194,7 @@ int cmd_mirror_create(struct cli *cli)
 		return cli_fail(
 			cli, CLI_USAGE,
 			"name the topics: add --topics REGEX, such as '.*' for all of them");
-	if ((code = view_load_complete(cli, &here)))
+	if ((code = view_load_for_change(cli, &here)))
 		return code;
 	code = create_mirror(cli, &here, &source, &r);
 	source_cluster_close(&source);

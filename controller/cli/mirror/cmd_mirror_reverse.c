@@ -38,7 +38,7 @@ static int load_source(struct reversal *r)
 
 	mirror_state_free(&r->there);
 	r->there = (struct mirror_state){ .cli = &r->source.cli };
-	if (!(code = view_load_complete(r->there.cli, &r->there.view)))
+	if (!(code = view_load_for_change(r->there.cli, &r->there.view)))
 		mirror_state_select(&r->there, r->cli->args[0]);
 	return code;
 }

@@ -147,14 +147,16 @@ static bool has_same_brokers(const struct image_ids *a, const struct image_ids *
 
 void move_progress_update(struct move_progress *progress, const struct image *im)
 {
-	progress->n_moving = progress->n_diverted = 0;
+	progress->n_moving = progress->n_deleted = progress->n_diverted = 0;
 	for (int i = 0; i < progress->plan->n; i++) {
 		const struct plan_item *item = &progress->plan->v[i];
 		const struct image_partition *p = find_partition(im, item);
 
-		if (!p || progress->has_arrived[i]) /* a deleted topic has nothing left to move */
+		if (progress->has_arrived[i])
 			continue;
-		if (image_is_moving(p)) {
+		if (!p) {
+			progress->n_deleted++;
+		} else if (image_is_moving(p)) {
 			progress->n_moving++;
 		} else if (has_same_brokers(&p->replicas, &item->replicas)) {
 			progress->has_arrived[i] = true;

@@ -19,7 +19,7 @@ int move_count(const struct image *, const struct plan *);
 struct move_progress {
 	const struct plan *plan;
 	bool *has_arrived; /* for each item; a later move by somebody else does not undo it */
-	int n_moving;
+	int n_moving, n_deleted;
 	int n_diverted;                   /* not moving, and on other brokers than planned */
 	const struct plan_item *diverted; /* one of those */
 };

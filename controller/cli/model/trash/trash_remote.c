@@ -79,7 +79,7 @@ struct remnants {
 static int load_remnants(struct cli *cli, struct uuid id, int32_t partition, struct remnants *out)
 {
 	struct view v;
-	int code = view_load_complete(cli, &v);
+	int code = view_load_for_change(cli, &v);
 
 	*out = (struct remnants){ 0 };
 	if (code)
