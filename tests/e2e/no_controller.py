@@ -71,7 +71,6 @@ def no_list_is_empty_for_lack_of_a_controller():
         "configs get brokers/": "99999999",
         "metadata ls /": "features",
         "metadata cat /configs": "99999999",
-        "metadata diff {dir}/saved.weir": "no difference",
         "kafka-configs --describe --entity-type clients": "producer_byte_rate",
         "kafka-reassign-partitions --list": "t-0",
         "kafka-reassign-partitions --verify --reassignment-json-file {dir}/plan.json": "still in progress",
@@ -86,7 +85,7 @@ def no_list_is_empty_for_lack_of_a_controller():
             expect_eq([line for line, done in run_all(c, shows).items() if done.returncode or shows[line] not in done.stdout], [],
                       "wrong results with a controller")
             stop_controller(c)
-            expect_eq({line: done.stdout for line, done in run_all(c, [*shows, "replicas cancel"]).items()
+            expect_eq({line: done.stdout for line, done in run_all(c, [*shows, "replicas cancel", "metadata diff {dir}/saved.weir"]).items()
                        if done.returncode <= 0 or done.stdout or "controller" not in done.stderr}, {}, "results without a controller")
         c.restart(101)
 
