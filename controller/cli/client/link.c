@@ -152,7 +152,7 @@ static const char *describe_standby(struct cli *cli, const Weir__Status *s)
 	return arena_printf(&cli->mem,
 			    "%s, and the metadata of controller %d may be out of date; see: weir "
 			    "quorum describe",
-			    s->has_active_controller ? "the active controller does not respond"
+			    s->has_active_controller ? "another controller is active"
 						     : "no controller is active",
 			    s->answered_by)
 		.at;
