@@ -82,7 +82,6 @@ int cli_run(struct cli *cli)
 	cli->only_part = NULL;
 	cli->n_silent_brokers = 0;
 	cli->sight = cli->cmd->sight;
-	cli->metadata_need = METADATA_BASIC;
 	code = cli->cmd->run(cli);
 	/* No verdict on a part is one on the whole. */
 	return code && !(cli->only_part && code == CLI_FAILED) ? code : cli->late_code;

@@ -88,12 +88,6 @@ struct cli_link;
 struct cli_authn;
 struct tls_context;
 struct compat_tool;
-/* A broker's Kafka responses stand in for a missing controller only with METADATA_BASIC. */
-enum metadata_need {
-	METADATA_BASIC,
-	METADATA_COMPLETE,   /* waits briefly for any controller */
-	METADATA_FOR_CHANGE, /* waits for the active one, as long as the change itself would */
-};
 struct cli {
 	const char *program; /* what to write to run us again: "weir", or the path that was used */
 	const struct cmd *cmd;
@@ -125,7 +119,6 @@ struct cli {
 	struct bufpool *bufs;
 	struct cli_link *link; /* to the control plane; NULL until link_call needs it */
 	bool reads_state;  /* whoever looks for the link will ask for the snapshot next */
-	enum metadata_need metadata_need; /* view_load_complete sets it for one call */
 	bool is_orphan_told; /* that no controller answers */
 	bool is_standby_told; /* that the metadata is a standby's */
 	bool is_part_told;   /* that there may be more than is shown */

@@ -33,18 +33,21 @@ static int connect_any(struct cli *, const char *what);
 static int search(struct cli *, struct cli_link *, const char *what);
 static void wait_for_active(struct cli *, const Weir__Status *, const char *what, bool *was_told);
 static void drop_link(struct cli *);
-static int64_t choose_controller_wait_ms(const struct cli *, const Weir__Request *);
+static int64_t choose_controller_wait_ms(const struct cli *, enum metadata_need,
+					 const Weir__Request *);
 static int fail_silent(struct cli *, const Weir__Request *, const char *what, enum err);
 static struct target active_of(struct cli *, const Weir__Status *);
-static int call(struct cli *, const Weir__Request *, const char *what, Weir__Response **);
+static int call(struct cli *, enum metadata_need, const Weir__Request *, const char *what,
+		Weir__Response **);
 static int check_status(struct cli *, const Weir__Response *, const char *what);
 static bool is_from_standby(const Weir__Status *);
 static const char *describe_standby(struct cli *, const Weir__Status *);
 static bool is_look(const Weir__Request *);
-static bool can_broker_serve(const struct cli *, const Weir__Request *);
+static bool can_broker_serve(enum metadata_need, const Weir__Request *);
 static enum err ask_link(struct cli *, const Weir__Request *, int64_t deadline_ms,
 			 Weir__Response **);
-static int ask_orphan(struct cli *, const Weir__Request *, const char *what, Weir__Response **);
+static int ask_orphan(struct cli *, enum metadata_need, const Weir__Request *, const char *what,
+		      Weir__Response **);
 
 /* A try reads all that a broker knows: the longer none helped, the rarer they become. */
 static int64_t pause_ms(int64_t began_ms)
@@ -54,7 +57,13 @@ static int64_t pause_ms(int64_t began_ms)
 
 int link_call(struct cli *cli, const Weir__Request *request, const char *what, Weir__Response **out)
 {
-	int code = call(cli, request, what, out);
+	return link_read_metadata(cli, METADATA_BASIC, request, what, out);
+}
+
+int link_read_metadata(struct cli *cli, enum metadata_need need, const Weir__Request *request,
+		       const char *what, Weir__Response **out)
+{
+	int code = call(cli, need, request, what, out);
 
 	return code ? code : check_status(cli, *out, what);
 }
@@ -63,7 +72,7 @@ int link_call(struct cli *cli, const Weir__Request *request, const char *what, W
 int link_try(struct cli *cli, const Weir__Request *request, const char *what, bool *is_known,
 	     Weir__Response **out)
 {
-	int code = call(cli, request, what, out);
+	int code = call(cli, METADATA_BASIC, request, what, out);
 
 	*is_known = code || !(*out)->status ||
 		    ((*out)->status->code != KERR_UNSUPPORTED_VERSION &&
@@ -89,8 +98,8 @@ static int check_status(struct cli *cli, const Weir__Response *response, const c
 }
 
 /* CLI_OK: there is an answer, which may be a refusal. */
-static int call(struct cli *cli, const Weir__Request *request, const char *what,
-		Weir__Response **out)
+static int call(struct cli *cli, enum metadata_need need, const Weir__Request *request,
+		const char *what, Weir__Response **out)
 {
 	int64_t began_ms = cli_now_ms();
 	int64_t wait_ms = is_look(request) ? 0 : cli_wait_ms(cli);
@@ -106,8 +115,9 @@ static int call(struct cli *cli, const Weir__Request *request, const char *what,
 			return code;
 		if (cli->link->is_orphan) {
 			if (cli->link->is_kafka ||
-			    cli_now_ms() >= began_ms + choose_controller_wait_ms(cli, request))
-				return ask_orphan(cli, request, what, out);
+			    cli_now_ms() >=
+				    began_ms + choose_controller_wait_ms(cli, need, request))
+				return ask_orphan(cli, need, request, what, out);
 			drop_link(cli); /* a controller may be on its way */
 			continue;
 		}
@@ -120,9 +130,10 @@ static int call(struct cli *cli, const Weir__Request *request, const char *what,
 		if (e)
 			return fail_silent(cli, request, what, e);
 		status = (*out)->status;
-		if (cli->metadata_need == METADATA_FOR_CHANGE && is_from_standby(status)) {
+		if (need == METADATA_FOR_CHANGE && is_from_standby(status)) {
 			drop_link(cli);
-			if (cli_now_ms() >= began_ms + choose_controller_wait_ms(cli, request))
+			if (cli_now_ms() >=
+			    began_ms + choose_controller_wait_ms(cli, need, request))
 				return cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what,
 						describe_standby(cli, status));
 			continue;
@@ -160,13 +171,14 @@ static const char *describe_standby(struct cli *cli, const Weir__Status *s)
 
 /* A broker reconnects up to a second after a controller has started, so a request waits briefly
  * unless the broker's metadata will do.  Only a change waits for a longer --timeout. */
-static int64_t choose_controller_wait_ms(const struct cli *cli, const Weir__Request *request)
+static int64_t choose_controller_wait_ms(const struct cli *cli, enum metadata_need need,
+					 const Weir__Request *request)
 {
-	if (!is_look(request) || cli->metadata_need == METADATA_FOR_CHANGE)
+	if (!is_look(request) || need == METADATA_FOR_CHANGE)
 		return cli_flag(cli, "timeout") ? cli->timeout_ms : PROBE_MS;
-	if (cli->is_orphan_told && cli->metadata_need == METADATA_BASIC)
+	if (cli->is_orphan_told && need == METADATA_BASIC)
 		return 0; /* a controller's response would not match the metadata already read */
-	if (can_broker_serve(cli, request) && !(cli->sight & VISIBILITY_PLANS))
+	if (can_broker_serve(need, request) && !(cli->sight & VISIBILITY_PLANS))
 		return 0;
 	return i64_min(cli->timeout_ms, PROBE_MS);
 }
@@ -436,9 +448,9 @@ static bool is_state(const Weir__Request *request)
 	       request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT;
 }
 
-static bool can_broker_serve(const struct cli *cli, const Weir__Request *request)
+static bool can_broker_serve(enum metadata_need need, const Weir__Request *request)
 {
-	return is_state(request) && cli->metadata_need == METADATA_BASIC;
+	return is_state(request) && need == METADATA_BASIC;
 }
 
 /* True: the request changes nothing. */
@@ -450,14 +462,14 @@ static bool is_look(const Weir__Request *request)
 	       request->body_case == WEIR__REQUEST__BODY_DESCRIBE_BALANCER;
 }
 
-static int ask_orphan(struct cli *cli, const Weir__Request *request, const char *what,
-		      Weir__Response **out)
+static int ask_orphan(struct cli *cli, enum metadata_need need, const Weir__Request *request,
+		      const char *what, Weir__Response **out)
 {
 	static Weir__Status fine = WEIR__STATUS__INIT;
 	Weir__Response *r = arena_must(&cli->mem, sizeof(*r));
 	struct cli_link *link = cli->link;
 
-	if (!can_broker_serve(cli, request))
+	if (!can_broker_serve(need, request))
 		return link->is_kafka
 			       ? apache_kafka_fail(cli, link->target.addr)
 			       : cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what, link->why_orphan);

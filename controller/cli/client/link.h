@@ -16,7 +16,17 @@ struct cli_link;
  * on stderr: `what` says what was being done, "create topic orders". */
 must_check int link_call(struct cli *, const Weir__Request *, const char *what, Weir__Response **);
 
-/* The same for a request that older controllers and brokers do not know: *is_known is false then,
+/* A broker's Kafka responses stand in for a missing controller only with METADATA_BASIC. */
+enum metadata_need {
+	METADATA_BASIC,
+	METADATA_COMPLETE,   /* waits briefly for any controller */
+	METADATA_FOR_CHANGE, /* waits for the active one, as long as the change itself would */
+};
+/* link_call for a read of the metadata that may need more than METADATA_BASIC. */
+must_check int link_read_metadata(struct cli *, enum metadata_need, const Weir__Request *,
+				  const char *what, Weir__Response **);
+
+/* link_call for a request that older controllers and brokers do not know: *is_known is false then,
  * the code CLI_OK, and nothing was said. */
 must_check int link_try(struct cli *, const Weir__Request *, const char *what, bool *is_known,
 			Weir__Response **);

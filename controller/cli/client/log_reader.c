@@ -66,9 +66,7 @@ int log_reader_snapshot(struct cli *cli, const Weir__Snapshot **out)
 
 	request.body_case = WEIR__REQUEST__BODY_READ_SNAPSHOT;
 	request.read_snapshot = &read;
-	cli->metadata_need = METADATA_COMPLETE;
-	code = link_call(cli, &request, "read the snapshot", &response);
-	cli->metadata_need = METADATA_BASIC;
+	code = link_read_metadata(cli, METADATA_COMPLETE, &request, "read the snapshot", &response);
 	if (code)
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_SNAPSHOT)

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-static int load(struct cli *, struct view *);
+static int load(struct cli *, enum metadata_need, struct view *);
 static bool is_named(const struct view_walk *, const struct image_topic *);
 
 bool view_is_complete(const struct view *v)
@@ -42,8 +42,8 @@ static bool is_dry_run_for_controller(const struct cli *cli)
 	return false;
 }
 
-/* In its own memory, which is the command's as long as the questions are asked. */
-int view_load(struct cli *cli, struct view *v)
+/* The view has its own arena, which stands in for the command's during the requests. */
+int view_load_with_need(struct cli *cli, enum metadata_need need, struct view *v)
 {
 	struct arena command = cli->mem;
 	int code;
@@ -52,7 +52,7 @@ int view_load(struct cli *cli, struct view *v)
 	topic_conf_defaults(&v->fixed);
 	arena_init(&cli->mem, command.max_bytes);
 	link_refresh(cli);
-	code = load(cli, v);
+	code = load(cli, need, v);
 	v->mem = cli->mem;
 	cli->mem = command;
 	if (code)
@@ -62,27 +62,22 @@ int view_load(struct cli *cli, struct view *v)
 	return code;
 }
 
-static int load_with_need(struct cli *cli, struct view *v, enum metadata_need need)
+int view_load(struct cli *cli, struct view *v)
 {
-	int code;
-
-	cli->metadata_need = need;
-	code = view_load(cli, v);
-	cli->metadata_need = METADATA_BASIC;
-	return code;
+	return view_load_with_need(cli, METADATA_BASIC, v);
 }
 
 int view_load_complete(struct cli *cli, struct view *v)
 {
-	return load_with_need(cli, v, METADATA_COMPLETE);
+	return view_load_with_need(cli, METADATA_COMPLETE, v);
 }
 
 int view_load_for_change(struct cli *cli, struct view *v)
 {
-	return load_with_need(cli, v, METADATA_FOR_CHANGE);
+	return view_load_with_need(cli, METADATA_FOR_CHANGE, v);
 }
 
-static int load(struct cli *cli, struct view *v)
+static int load(struct cli *cli, enum metadata_need need, struct view *v)
 {
 	Weir__ReadSnapshot read = WEIR__READ_SNAPSHOT__INIT;
 	Weir__DescribeController describe = WEIR__DESCRIBE_CONTROLLER__INIT;
@@ -94,7 +89,7 @@ static int load(struct cli *cli, struct view *v)
 	request.describe_controller = &describe;
 	/* The link then asks both questions at once: one round trip, not two. */
 	cli->reads_state = true;
-	code = link_call(cli, &request, "describe the controller", &response);
+	code = link_read_metadata(cli, need, &request, "describe the controller", &response);
 	cli->reads_state = false;
 	if (code)
 		return code;
@@ -104,7 +99,7 @@ static int load(struct cli *cli, struct view *v)
 	weir__request__init(&request);
 	request.body_case = WEIR__REQUEST__BODY_READ_SNAPSHOT;
 	request.read_snapshot = &read;
-	code = link_call(cli, &request, "read the cluster's metadata", &response);
+	code = link_read_metadata(cli, need, &request, "read the cluster's metadata", &response);
 	if (code)
 		return code;
 	v->image = response->body_case == WEIR__RESPONSE__BODY_SNAPSHOT

@@ -4,6 +4,7 @@
 #include "common/meta/health/census.h"
 #include "common/meta/config/topic_conf.h"
 #include "controller/cli/base/cli.h"
+#include "controller/cli/client/link.h"
 
 struct view {
 	struct image *image;
@@ -22,6 +23,7 @@ must_check int view_load(struct cli *, struct view *);
 must_check int view_load_complete(struct cli *, struct view *);
 /* To decide a change: only from the active controller, and waits as long as the change would. */
 must_check int view_load_for_change(struct cli *, struct view *);
+must_check int view_load_with_need(struct cli *, enum metadata_need, struct view *);
 bool view_is_complete(const struct view *); /* from a controller or a file, not from a broker */
 bool view_is_current(const struct view *);  /* and an active controller was known */
 /* For completion: no sentence, and not longer than this. */

@@ -43,7 +43,7 @@ static int cmd_cluster_health(struct cli *cli)
 		return CLI_USAGE;
 	mark = arena_mark(&cli->mem);
 	for (;; arena_release(&cli->mem, mark)) {
-		if ((code = health_load_view(cli, &v)))
+		if ((code = health_load_view(cli, METADATA_BASIC, &v)))
 			return code;
 		health_judge(cli, &v, &h);
 		if (h.is_well || cli->only_part || cli_now_ms() >= began_ms + wait_ms)

@@ -250,7 +250,7 @@ static int cmd_doctor(struct cli *cli)
 	};
 	struct doctor d = { .worst = GRADE_OK };
 	struct view v;
-	int code = health_load_view(cli, &v);
+	int code = health_load_view(cli, METADATA_BASIC, &v);
 
 	if (code)
 		return code;

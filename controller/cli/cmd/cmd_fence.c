@@ -129,7 +129,7 @@ static int change(struct cli *cli, bool held)
 	struct change c = { .cli = cli, .held = held };
 	const char *is = held ? "held" : "up";
 	struct view v;
-	int code = health_load_view(cli, &v);
+	int code = health_load_view(cli, METADATA_BASIC, &v);
 
 	if (code)
 		return code;

@@ -36,12 +36,13 @@ static bool awaits_reports(const struct cli *cli, struct view *v, int64_t waited
 	return brokers.gap ? waited_ms < SETTLE_MS : must_be_fresh && brokers.age_ms >= waited_ms;
 }
 
-static int load_view(struct cli *cli, struct view *v, bool must_be_fresh)
+static int load_view(struct cli *cli, enum metadata_need need, struct view *v, bool must_be_fresh)
 {
 	int64_t began_ms = cli_now_ms(), waited_ms = 0;
 	int code;
 
-	while (!(code = view_load(cli, v)) && awaits_reports(cli, v, waited_ms, must_be_fresh)) {
+	while (!(code = view_load_with_need(cli, need, v)) &&
+	       awaits_reports(cli, v, waited_ms, must_be_fresh)) {
 		view_fini(v);
 		cli_sleep_ms(SETTLE_STEP_MS);
 		waited_ms = cli_now_ms() - began_ms;
@@ -49,14 +50,14 @@ static int load_view(struct cli *cli, struct view *v, bool must_be_fresh)
 	return code;
 }
 
-int health_load_view(struct cli *cli, struct view *v)
+int health_load_view(struct cli *cli, enum metadata_need need, struct view *v)
 {
-	return load_view(cli, v, false);
+	return load_view(cli, need, v, false);
 }
 
 int health_load_fresh_view(struct cli *cli, struct view *v)
 {
-	return load_view(cli, v, true);
+	return load_view(cli, METADATA_BASIC, v, true);
 }
 
 void health_judge(struct cli *cli, const struct view *v, struct health *h)
