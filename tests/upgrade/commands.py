@@ -4,11 +4,12 @@ JSON fields, as the released reference and the released tests have them, against
 import importlib.util
 import os
 import re
+import socket
 import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
-from lib import cluster, shape
+from lib import cluster, command_table, shape
 from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test
 from rolling import IS_BEFORE_0_3
 
@@ -78,6 +79,22 @@ def mistakes_and_refusals_have_the_released_exit_codes():
     cli.refused = lambda *args, says="", **more: refused(*args, says=reworded.get(says, says), **more)
     cli.mistakes_get_one_sentence_and_an_exit_code()
     released_tests("cli_table").what_destroys_asks_first()
+
+
+@test
+def kafkas_tools_have_the_released_exit_codes_without_a_cluster():
+    rows = command_table.OVERVIEWS + command_table.INDEPENDENT + command_table.SEQUENTIAL
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+
+        def read_code(program, line):
+            tool, *rest = line.split()
+            return subprocess.run([tool, "--bootstrap-server", f"127.0.0.1:{closed.getsockname()[1]}", *rest], executable=program,
+                                  stdin=subprocess.DEVNULL, capture_output=True, timeout=60 * cluster.PATIENCE).returncode
+        codes = {row.line: (read_code(OLD_WEIR, row.line), read_code(WEIR, row.line)) for row in rows if row.line.startswith("kafka-")}
+    known = {line: pair for line, pair in codes.items() if pair[0] != 2}    # 2: the release lacks the tool or a flag
+    expect(known, "the release has none of the tools")
+    expect_eq({line: pair for line, pair in known.items() if pair[0] != pair[1]}, {}, "released and current exit codes that differ")
 
 
 @test

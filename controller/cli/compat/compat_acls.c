@@ -239,9 +239,10 @@ static int list(struct cli *cli, int pattern)
 {
 	const char *who = cli_flag_at(cli, "principal", 0);
 	struct view view;
+	int code = view_load_complete(cli, &view);
 
-	if (view_load_complete(cli, &view))
-		return CLI_FAILED;
+	if (code)
+		return code;
 	if (!who)
 		print_of(cli, view.image, pattern, NULL);
 	for (int i = 0; who; who = cli_flag_at(cli, "principal", ++i))
