@@ -207,6 +207,10 @@ def configs_as_kafka_prints_them():
         same(c, "kafka-configs", "--describe", "--entity-type", "brokers", "--entity-name", "9")
         same(c, "kafka-configs", "--describe")
         change(c, "kafka-configs", "--alter", "--topic", "t", "--add-config", "retention.ms=x", code=1, says="")
+        c.kill(1)
+        wait_for(lambda: "fenced" in c.weir("brokers", "list").stdout, 30, "the broker to be fenced")
+        expect_eq(same(c, "kafka-configs", "--describe", "--entity-type", "brokers")[0], 0, "exit code with a dead broker")
+        c.restart(1)
 
 
 def added(c, *args):

@@ -187,18 +187,29 @@ static bool exists(const struct view *v, const struct entity *e)
 	return !*e->name || (!parse_i32(str_of(e->name), &id) && image_broker(v->image, id));
 }
 
-static int describe_all(struct cli *cli, const struct view *v, const struct entity *e)
+static int describe_topics(struct cli *cli, const struct view *v, const struct entity *e)
 {
-	int32_t n = e->type == IMAGE_TOPIC ? v->image->n_topics : v->image->n_brokers;
 	int code = CLI_OK;
 
-	for (int32_t i = 0; !code && i < n; i++)
-		code = describe_one(
-			cli, v, e,
-			e->type == IMAGE_TOPIC
-				? cli_z(cli, image_topic_at(v->image, i)->name)
-				: arena_printf(&cli->mem, "%d", v->image->brokers[i]->id).at);
-	return code || e->type == IMAGE_TOPIC ? code : describe_one(cli, v, e, "");
+	for (int32_t i = 0; !code && i < v->image->n_topics; i++)
+		code = describe_one(cli, v, e, cli_z(cli, image_topic_at(v->image, i)->name));
+	return code;
+}
+
+/* Like Kafka's tool, this leaves out fenced brokers. */
+static int describe_brokers(struct cli *cli, const struct view *v, const struct entity *e)
+{
+	int code = CLI_OK;
+
+	for (int32_t i = 0; !code && i < v->image->n_brokers; i++) {
+		const struct image_broker *b = v->image->brokers[i];
+
+		if (b->is_fenced)
+			fprintf(stderr, "note: broker %d is fenced, and is left out\n", b->id);
+		else
+			code = describe_one(cli, v, e, arena_printf(&cli->mem, "%d", b->id).at);
+	}
+	return code ? code : describe_one(cli, v, e, "");
 }
 
 static int describe(struct cli *cli, const struct entity *e)
@@ -207,7 +218,8 @@ static int describe(struct cli *cli, const struct entity *e)
 	int code = view_load(cli, &v);
 
 	if (!code && !e->name)
-		code = describe_all(cli, &v, e);
+		code = e->type == IMAGE_TOPIC ? describe_topics(cli, &v, e)
+					      : describe_brokers(cli, &v, e);
 	else if (!code && !exists(&v, e))
 		printf("The %s '%s' doesn't exist and doesn't have dynamic config.\n",
 		       e->type == IMAGE_TOPIC ? "topic" : "broker", e->name);
