@@ -3,7 +3,6 @@
 import glob
 import os
 import struct
-import subprocess
 import sys
 import time
 from unittest import mock
@@ -12,6 +11,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import web
 from lib.clients import producer, read_all, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.preload import build_preload
 
 DAY = 86400
 FAST = {"log.retention.check.interval.ms": 100}
@@ -27,12 +27,7 @@ def set_clock(c, node, seconds):
 
 
 def restart_with_clock(c, node, seconds):
-    library = f"{c.dir}/shifted_clock.so"
-    if not os.path.exists(library):
-        source = os.path.join(os.path.dirname(os.path.abspath(__file__)), "lib", "shifted_clock.c")
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, source], check=True)
-    with mock.patch.dict(os.environ, LD_PRELOAD=library, SHIFTED_CLOCK=set_clock(c, node, seconds),
-                         ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"):
+    with mock.patch.dict(os.environ, build_preload("shifted_clock", c.dir), SHIFTED_CLOCK=set_clock(c, node, seconds)):
         c.restart(node)
 
 

@@ -15,6 +15,7 @@ from urllib.parse import parse_qsl
 
 from lib.certs import Authority
 from lib.cluster import BUILD, expect, expect_eq, main, test, wait_for
+from lib.preload import build_preload
 from lib.s3 import KEY_ID, SECRET, Minio, compute_signature
 from lib.s3_mock import DROP, HANG, Mock, Reply, make_error
 
@@ -65,12 +66,8 @@ class Store:
 
 def shift_clock(seconds):
     """Moves the clock of the drivers that have the returned variables."""
-    library = HOME / "shifted_clock.so"
-    if not library.exists():
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).parent / "lib/shifted_clock.c"], check=True)
     (HOME / "shift").write_bytes(struct.pack("q", seconds))
-    return {"LD_PRELOAD": library, "SHIFTED_CLOCK": HOME / "shift",
-            "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+    return {**build_preload("shifted_clock", HOME), "SHIFTED_CLOCK": HOME / "shift"}
 
 
 def check_contract(s):

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from lib.cluster import PATIENCE, WEIR, expect, wait_for
 from lib.ports import is_free, reserve_block
+from lib.preload import build_preload
 
 HTTP_OFFSET = 312
 CLIENTS, CONTROLLER, BROKERS, AGENT = range(4)
@@ -107,11 +108,9 @@ class Hosts:
 
     def shift_clock(self, seconds):
         """Returns the variables for a process whose clock is ahead."""
-        library, shift = self.dir / "shifted_clock.so", self.dir / "shift"
-        subprocess.run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("shifted_clock.c")], check=True)
+        shift = self.dir / "shift"
         shift.write_bytes(struct.pack("q", seconds))
-        return {"LD_PRELOAD": str(library), "SHIFTED_CLOCK": str(shift),
-                "ASAN_OPTIONS": os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"}
+        return {**build_preload("shifted_clock", self.dir), "SHIFTED_CLOCK": str(shift)}
 
     def __exit__(self, kind, value, traceback):
         with self.temporary:
