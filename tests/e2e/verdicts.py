@@ -1,14 +1,17 @@
 #!/usr/bin/python3
 """verdicts.py - no command reports success for a part of the cluster that it could not see."""
+import json
 import os
 import pathlib
 import ssl
+import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, test, wait_for
 from lib.msg import call
+from lib.preload import build_preload
 from lib.secure import Secure
 from lib.web import CONF, CONTROLLER_CONF, get, get_json
 
@@ -109,6 +112,28 @@ def no_verdict_succeeds_without_evidence():
                   ["unknown", "unknown", "unknown", 2, -1], "health without a controller")
         expect_eq([row for row in health["checks"] if row["result"] == "ok"], [], "checks without evidence")
         expect_no_success(c, NO_CONTROLLER)
+
+
+@test
+def no_verdict_succeeds_with_only_a_standby():
+    """The cluster is healthy, but the command has no route to the active controller."""
+    with Cluster(controllers=3, controller_conf={"controller.quorum.fetch.timeout.ms": 5000}) as c:
+        c.weir("topics", "create", "seen", "-p", "3")
+        active = c.json("quorum", "status")["leader"]
+        standby = c.nodes[102 if active == 101 else 101]["address"]
+        env = {**os.environ, **build_preload("unreachable_port", c.dir), "UNREACHABLE_PORT": c.nodes[active]["address"].split(":")[1]}
+
+        def run(line):
+            return subprocess.run([WEIR, *line.split(), "--controller", standby, "--timeout", "3"], env=env, capture_output=True,
+                                  text=True, timeout=45 * PATIENCE)
+        wait_for(lambda: "seen" in run("topics list").stdout, 30, "the standby to list the topic")
+        lines = [line for line, faults in VERDICTS.items() if NO_CONTROLLER in faults]
+        with ThreadPoolExecutor(6) as pool:
+            expect_eq({line: done.stdout + done.stderr for line, done in zip(lines, pool.map(run, lines), strict=True) if done.returncode <= 0},
+                      {}, "successes and crashes")
+        status = run("quorum status -o json")
+        expect_eq((status.returncode, json.loads(status.stdout)["voters_up"]), (3, -1), "exit code and voters that respond")
+        expect("(not active)" in run("cluster info").stdout, "cluster info takes the standby for the active controller")
 
 
 @test

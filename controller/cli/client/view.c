@@ -18,7 +18,9 @@ bool view_is_complete(const struct view *v)
 
 bool view_is_current(const struct view *v)
 {
-	return view_is_complete(v) && !(v->controller->has_active && v->controller->active < 0);
+	const Weir__ControllerState *c = v->controller;
+
+	return view_is_complete(v) && (!c->has_active || c->active == c->id);
 }
 
 void view_require_controller(struct cli *cli, const struct view *v)
@@ -26,8 +28,8 @@ void view_require_controller(struct cli *cli, const struct view *v)
 	if (!view_is_current(v) && !link_is_to_kafka(cli) && !cli->late_code)
 		cli->late_code =
 			cli_fail(cli, CLI_UNREACHABLE,
-				 "the result is unknown: without an active controller, the "
-				 "metadata may be out of date");
+				 "the result is unknown: the metadata is not from an active "
+				 "controller, and may be out of date");
 }
 
 /* These commands compute their dry runs from the metadata, and need a controller for the rest. */

@@ -25,10 +25,10 @@ must_check int view_load_complete(struct cli *, struct view *);
 must_check int view_load_for_change(struct cli *, struct view *);
 must_check int view_load_with_need(struct cli *, enum metadata_need, struct view *);
 bool view_is_complete(const struct view *); /* from a controller or a file, not from a broker */
-bool view_is_current(const struct view *);  /* and an active controller was known */
+bool view_is_current(const struct view *);  /* and that controller was the active one */
 /* For completion: no sentence, and not longer than this. */
 must_check int view_load_quietly(struct cli *, struct view *, int64_t timeout_ms);
-/* For a verdict or plan from the view.  Without an active controller it prints why the result is
+/* For a verdict or plan from the view.  Unless the view is current, it prints why the result is
  * unknown, and the command ends with CLI_UNREACHABLE. */
 void view_require_controller(struct cli *, const struct view *);
 void view_fini(struct view *); /* with all that its pointers lead to */

@@ -26,6 +26,17 @@ static void count(const struct view *v, int32_t *active, int64_t *partitions, in
 	}
 }
 
+static const char *describe_controller(struct cli *cli, const struct view *v)
+{
+	const Weir__ControllerState *c = v->controller;
+
+	if (!view_is_complete(v))
+		return "none responds";
+	return arena_printf(&cli->mem, "%d epoch %" PRId64 ", metadata log end %" PRId64 "%s",
+			    c->id, c->epoch, c->log_end, view_is_current(v) ? "" : " (not active)")
+		.at;
+}
+
 int cmd_cluster_info(struct cli *cli)
 {
 	int64_t partitions, replicas;
@@ -38,12 +49,10 @@ int cmd_cluster_info(struct cli *cli)
 		return code;
 	count(&v, &active, &partitions, &replicas);
 	if (out_is_for_people(cli)) {
-		printf("cluster     %s\ncontroller  %d epoch %" PRId64 ", metadata log end %" PRId64
-		       "\nbrokers     %d of %d up\ntopics      %d with %" PRId64
-		       " partitions, %" PRId64 " replicas\n",
-		       v.controller->cluster_id, v.controller->id, v.controller->epoch,
-		       v.controller->log_end, active, v.image->n_brokers, v.image->n_topics,
-		       partitions, replicas);
+		printf("cluster     %s\ncontroller  %s\nbrokers     %d of %d up\n"
+		       "topics      %d with %" PRId64 " partitions, %" PRId64 " replicas\n",
+		       v.controller->cluster_id, describe_controller(cli, &v), active,
+		       v.image->n_brokers, v.image->n_topics, partitions, replicas);
 	} else {
 		json_object(&j, NULL);
 		json_str(&j, "kind", STR("ClusterInfo"));

@@ -225,7 +225,10 @@ static int wait_for_moves(struct cli *cli, int64_t wait_ms, const Weir__Balancer
 		arena_release(&cli->mem, mark);
 		cli_sleep_ms(POLL_MS);
 	}
-	return code;
+	return code ? cli_fail(cli, code,
+			       "stopped waiting, but the balancer continues whenever a controller "
+			       "is active; see: weir balancer status -w")
+		    : CLI_OK;
 }
 
 /* An apply also ends when an operator cancels it or turns the balancer off.  Leader moves come last

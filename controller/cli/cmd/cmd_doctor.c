@@ -143,13 +143,17 @@ static void check_controller(struct doctor *d, const struct view *v)
 	const Weir__ControllerState *c = v->controller;
 	struct cli *cli = d->out.cli;
 
-	if (!view_is_current(v))
+	if (!view_is_complete(v) || (c->has_active && c->active < 0))
 		say(d, "controller", GRADE_CRITICAL,
 		    "no controller is active: metadata cannot change");
+	else if (!view_is_current(v))
+		say(d, "controller", GRADE_UNKNOWN,
+		    arena_printf(&cli->mem, "%d responds, but the active one, %d, does not", c->id,
+				 c->active)
+			    .at);
 	else
 		say(d, "controller", c->n_silent_voters ? GRADE_WARNING : GRADE_OK,
-		    arena_printf(&cli->mem, "%d is active, %zu of %zu respond",
-				 c->has_active ? c->active : c->id,
+		    arena_printf(&cli->mem, "%d is active, %zu of %zu respond", c->id,
 				 size_max(c->n_voters, 1) - c->n_silent_voters,
 				 size_max(c->n_voters, 1))
 			    .at);

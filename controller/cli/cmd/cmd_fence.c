@@ -105,7 +105,7 @@ static int wait_for_it(const struct change *c, const char **is)
 	for (;; cli_sleep_ms(LOOK_EVERY_MS)) {
 		const struct image_broker *b;
 		struct view v;
-		int code = view_load(c->cli, &v);
+		int code = view_load_for_change(c->cli, &v);
 		bool done;
 
 		if (code)
@@ -129,7 +129,7 @@ static int change(struct cli *cli, bool held)
 	struct change c = { .cli = cli, .held = held };
 	const char *is = held ? "held" : "up";
 	struct view v;
-	int code = health_load_view(cli, METADATA_BASIC, &v);
+	int code = health_load_view(cli, METADATA_FOR_CHANGE, &v);
 
 	if (code)
 		return code;

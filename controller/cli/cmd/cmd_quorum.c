@@ -46,7 +46,7 @@ static int cmd_quorum_describe(struct cli *cli)
 		else
 			printf("leader %d   epoch %" PRId64 "   high watermark %" PRId64 "%s\n",
 			       q->leader, q->epoch, q->high_watermark,
-			       q->leader == q->answered_by ? "" : "   (a standby's view)");
+			       quorum_is_from_leader(q) ? "" : "   (a standby's view)");
 	}
 	out_begin(&o, cli, "QuorumMemberList", columns, ARRAY_LEN(columns));
 	for (size_t i = 0; i < q->n_members; i++)
@@ -65,17 +65,18 @@ static int cmd_quorum_status(struct cli *cli)
 
 	if (code)
 		return code;
-	alive = quorum_alive(q);
+	alive = quorum_is_from_leader(q) ? quorum_alive(q) : -1;
 	voters = quorum_voters(q);
 	if (out_is_for_people(cli)) {
 		printf("leader          %d\n"
 		       "epoch           %" PRId64 "\n"
 		       "high watermark  %" PRId64 "\n"
-		       "voters          %d of %d respond\n"
+		       "voters          %s of %d respond\n"
 		       "observers       %d\n"
 		       "max lag         %" PRId64 "\n",
-		       q->leader, q->epoch, q->high_watermark, alive, voters,
-		       (int)q->n_members - voters, quorum_lag(q));
+		       q->leader, q->epoch, q->high_watermark,
+		       alive < 0 ? "an unknown number" : arena_printf(&cli->mem, "%d", alive).at,
+		       voters, (int)q->n_members - voters, quorum_lag(q));
 	} else {
 		json_object(&j, NULL);
 		json_str(&j, "kind", STR("QuorumStatus"));
@@ -90,6 +91,12 @@ static int cmd_quorum_status(struct cli *cli)
 		json_close(&j);
 		json_end(&j);
 	}
+	if (q->leader < 0)
+		return cli_fail(cli, CLI_FAILED,
+				"controller %d knows no leader; start a majority of the voters",
+				q->answered_by);
+	if (alive < 0)
+		return quorum_fail_without_leader(cli, q);
 	return alive == voters ? CLI_OK : CLI_FAILED;
 }
 
@@ -106,7 +113,7 @@ static void state_cell(struct out *o, const Weir__Quorum *q, const Weir__QuorumM
 {
 	bool up = quorum_is_up(q, m);
 
-	if (q->leader != q->answered_by) {
+	if (!quorum_is_from_leader(q)) {
 		out_none(o);
 		return;
 	}
@@ -267,7 +274,9 @@ const struct cmd quorum_commands[] = {
 	  "weir quorum describe -o wide", .json = JSON_QUORUM_MEMBERS, .can_watch = true,
 	  .run = cmd_quorum_describe },
 	{ "quorum status", "", 0, 0, "show a short summary of the controller quorum",
-	  "Exit code 1 if a voter does not respond.", "weir quorum status",
+	  "Exit code 1 if a voter does not respond or there is no leader, 3 if the leader cannot\n"
+	  "be reached. Only the leader knows voters_up and max_lag; otherwise they are -1.",
+	  "weir quorum status",
 	  .json = "QuorumStatus{leader:int epoch:int high_watermark:int voters:int voters_up:int "
 		  "observers:int max_lag:int}",
 	  .can_watch = true, .run = cmd_quorum_status },

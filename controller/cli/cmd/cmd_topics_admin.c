@@ -262,7 +262,7 @@ int cmd_topics_delete(struct cli *cli)
 static int count_partitions(struct cli *cli, const char *topic, int32_t *out)
 {
 	struct view v;
-	int code = view_load(cli, &v);
+	int code = view_load_for_change(cli, &v);
 
 	if (!code)
 		code = view_has_topics(cli, &v, &topic, 1);

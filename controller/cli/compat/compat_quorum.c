@@ -94,7 +94,10 @@ static int ask(struct cli *cli, struct quorum *q)
 	e = exchange(cli, out);
 	view_fini(&v);
 	if (e)
-		return fail(err_text(e));
+		return fail(arena_printf(&cli->mem,
+					 "describe the quorum: %s; this needs an active controller",
+					 err_text(e))
+				    .at);
 	if (out->error_code || out->n_topics != 1 || out->topics[0].n_partitions != 1)
 		return fail(str_null(out->error_message) ? "the quorum cannot be described"
 							 : cli_z(cli, out->error_message));

@@ -116,8 +116,8 @@ int node_list_load(struct cli *cli, const struct view *v, struct node_list *list
 		add_if_missing(cli, v, list, h->broker, LISTED_BROKER);
 		add_if_missing(cli, v, list, h->controller, LISTED_OBSERVER);
 	}
-	list->is_current = quorum && quorum->leader == quorum->answered_by &&
-			   quorum->leader == v->controller->id;
+	list->is_current =
+		quorum && quorum_is_from_leader(quorum) && quorum->leader == v->controller->id;
 	for (int i = 0; !list->is_current && i < list->n; i++) {
 		list->v[i].state = "unknown";
 		list->v[i].is_up = false;

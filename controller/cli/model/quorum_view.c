@@ -21,10 +21,23 @@ int quorum_load(struct cli *cli, const Weir__Quorum **out)
 	return CLI_OK;
 }
 
-/* NULL: none leads. */
+bool quorum_is_from_leader(const Weir__Quorum *q)
+{
+	return q->leader >= 0 && q->leader == q->answered_by;
+}
+
+int quorum_fail_without_leader(struct cli *cli, const Weir__Quorum *q)
+{
+	return cli_fail(cli, CLI_UNREACHABLE,
+			"it is unknown which voters respond: only the leader knows that, and "
+			"controller %d is not the leader; see: weir quorum describe",
+			q->answered_by);
+}
+
+/* NULL unless the leader responded: a standby has no times or offsets of the others. */
 static const Weir__QuorumMember *leader_of(const Weir__Quorum *q)
 {
-	for (size_t i = 0; i < q->n_members; i++)
+	for (size_t i = 0; quorum_is_from_leader(q) && i < q->n_members; i++)
 		if (q->members[i]->id == q->leader)
 			return q->members[i];
 	return NULL;

@@ -5,9 +5,13 @@
 
 /* An exit code; not CLI_OK: a sentence was printed. */
 must_check int quorum_load(struct cli *, const Weir__Quorum **);
-/* Voters that answered their leader lately. */
+/* Otherwise no member counts as up. */
+bool quorum_is_from_leader(const Weir__Quorum *);
+/* Prints that the members' states are unknown, and returns the exit code. */
+int quorum_fail_without_leader(struct cli *, const Weir__Quorum *);
+/* Whether the member has responded to the leader lately. */
 must_check bool quorum_is_up(const Weir__Quorum *, const Weir__QuorumMember *);
 int32_t quorum_alive(const Weir__Quorum *);
 int32_t quorum_voters(const Weir__Quorum *);
-/* How many records the voter furthest behind lacks; -1: nobody leads who would know. */
+/* How many records the voter furthest behind lacks; -1: unknown. */
 int64_t quorum_lag(const Weir__Quorum *);

@@ -133,6 +133,8 @@ static int check_quorum(struct removal *r, bool *is_voter, int32_t *spare)
 	*is_voter = member && member->is_voter;
 	if (!*is_voter)
 		return code;
+	if (!quorum_is_from_leader(q))
+		return quorum_fail_without_leader(r->cli, q);
 	if (quorum_voters(q) == 1 && roster_count_spares(r->all, q, spare) == 0)
 		return cli_fail(r->cli, CLI_UNSAFE,
 				"%s has the only voter, and no spare is running: join another host "
