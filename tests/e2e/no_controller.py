@@ -5,6 +5,7 @@ every_command.py runs each command once without a controller.  These tests add t
 controller that goes or comes in the middle of a command.
 """
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -133,6 +134,29 @@ def nothing_is_decided_from_a_controller_without_a_quorum():
             done = run_at_103(line)
             expect(done.returncode == UNREACHABLE and not done.stdout and "out of date" in done.stderr, f"{line}: {done}")
         expect_eq(run_at_103("metadata snapshot save saved.weir").returncode, 0, "saving the metadata for a recovery")
+        c.weir("local", "restart", "101", check=False)
+        c.restart(102)
+
+
+@test
+def the_last_voter_shows_its_metadata_right_after_a_snapshot():
+    with Cluster(1, controllers=3, controller_conf={**CONTROLLER_CONF, "metadata.log.max.record.bytes.between.snapshots": 1}) as c:
+        c.weir("topics", "create", "known")
+        polls = itertools.count(1)
+
+        def has_snapshot_at_commit():
+            if (poll := next(polls)) % 30 == 0:    # a record that was uncommitted at a snapshot starts no other
+                c.weir("topics", "create", f"filler-{poll}")
+            committed = c.json("quorum", "status")["high_watermark"]
+            return any(pathlib.Path(c.nodes[103]["dir"]).rglob(f"{committed:020}*.snapshot"))
+        wait_for(has_snapshot_at_commit, 60, "a snapshot of everything that is committed")
+        c.kill(101)
+        c.kill(102)
+        words = [WEIR, "quorum", "status", "--controller", c.nodes[103]["address"]]
+        wait_for(lambda: "knows no leader" in subprocess.run(words, capture_output=True, text=True, timeout=45 * PATIENCE).stderr, 30,
+                 "the last voter to lose its leader")
+        status, _, body = get(c, 103, "/v1/partitions")
+        expect(status == 200 and "known" in body, f"HTTP {status}: {body}")
         c.weir("local", "restart", "101", check=False)
         c.restart(102)
 

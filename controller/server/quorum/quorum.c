@@ -188,8 +188,6 @@ int64_t quorum_committed(const struct quorum *q)
 	return q->has_raft ? q->raft.commit : mlog_start(q->log);
 }
 
-/* What a leader of a later term than all it has itself may still be missing is little: it is shown
- * with the term it is of. */
 /* The commit position is not stored: after a start it is the snapshot's.  A new leader learns the
  * true one by committing a record of its own term (6.4). */
 bool quorum_is_current(const struct quorum *q)
@@ -200,7 +198,7 @@ bool quorum_is_current(const struct quorum *q)
 		return false;
 	if (r->leader >= 0 && raft_log_term(&r->log, r->commit) == r->term)
 		return true;
-	return r->role != RAFT_LEADER && r->commit > r->snapshot;
+	return r->role != RAFT_LEADER && r->commit > q->commit_at_start;
 }
 
 /* ---- beginning ------------------------------------------------------------------------------- */
@@ -284,6 +282,7 @@ void quorum_run(struct quorum *q)
 	q->phase = QUORUM_RUNNING;
 	raft_init(&q->raft, &o, &f, env_mono_ms(q->env));
 	q->has_raft = true;
+	q->commit_at_start = q->raft.commit;
 	quorum_witness_start(q);
 	quorum_watch_disk(q);
 	mem_free(runs);

@@ -74,6 +74,7 @@ struct quorum {
 	struct raft raft;
 	struct raft_effects fx;
 	bool has_raft;
+	int64_t commit_at_start;
 	struct timer tick;
 	struct nudge announce;           /* appended batches, once per turn */
 	struct list peers, visitors, held, changes;
