@@ -136,9 +136,9 @@ class Stepped:
         self.process.wait()
         os.close(self.out)
 
-    def finish(self):
+    def finish(self, code=0):
         said = b"".join(iter(lambda: os.read(self.out, 4096), b""))
-        expect_eq(self.process.wait(), 0, f"exit code ({said[-500:]})")
+        expect_eq(self.process.wait(), code, f"exit code ({said[-500:]})")
 
 
 def transact(p, end, *records):
@@ -277,6 +277,26 @@ def a_tombstone_that_vanished_between_runs_does_not_revive_its_key():
             c.restart(leader)
             c.wait_isr("table", [1, 2])
             expect_eq(table(c, "table"), want, "the table after a crash")
+
+
+@test
+def a_run_that_loses_a_wanted_topic_deletes_no_generation():
+    with cluster() as c:
+        for name, named, is_recreated in (("named", ["named"], False), ("recreated", [], True)):
+            d = f"{c.dir}/backup-{name}"
+            c.create(name, rf=1)
+            write(c, name, ["saved"])
+            backup(c, "create", d, *named, "--keep", "1")
+            write(c, name, ["new"])
+            with Stepped(c, "ListOffsets", 1, "create", d, *named) as run:
+                c.weir("topics", "delete", name, "--yes")
+                if is_recreated:
+                    c.create(name, rf=1)
+                run.finish(code=4)
+            backup(c, "prune", d)
+            backup(c, "restore", d, name, "--as", f"{name}-copy", "--generation", "1")
+            expect_eq(values(c, f"{name}-copy"), [b"saved"], f"the first generation of {name}")
+            c.weir("topics", "delete", f"{name}-copy", "--yes")
 
 
 @test

@@ -260,6 +260,21 @@ static int compare_topics(const void *a, const void *b)
 		      (*(Weir__BackupTopic *const *)b)->name);
 }
 
+/* A run of all topics may lose one as if it had been deleted before.  But a generation that lacks
+ * a named topic, or one that exists again, must not replace the older ones. */
+static void leave_out_deleted_topic(struct create_run *r, const char *name)
+{
+	bool is_missed =
+		r->cli->n_args > 1 || image_topic_named(r->cluster.view.image, str_of(name));
+
+	if (!is_missed) {
+		fprintf(stderr, "note: %s was deleted during the backup\n", name);
+		return;
+	}
+	fprintf(stderr, "%s is left out: it was deleted during the backup\n", name);
+	r->next.has_is_partial = r->next.is_partial = true;
+}
+
 /* Topics that this run did not name stay as the previous generation has them. */
 static void finish_manifest(struct create_run *r, struct out *o)
 {
@@ -272,8 +287,7 @@ static void finish_manifest(struct create_run *r, struct out *o)
 		if (finish_topic(r, planned.topics[i], tasks, o))
 			BACKUP_PUSH(mem, r->next.topics, r->next.n_topics, planned.topics[i]);
 		else
-			fprintf(stderr, "note: %s was deleted during the backup\n",
-				planned.topics[i]->name);
+			leave_out_deleted_topic(r, planned.topics[i]->name);
 	for (size_t i = 0; r->previous && i < r->previous->n_topics; i++) {
 		Weir__BackupTopic *t = r->previous->topics[i];
 
@@ -308,8 +322,9 @@ static int write_generation(struct create_run *r)
 		      "this run may be restored in only some of its partitions\n",
 		      stderr);
 	if (out_is_for_people(r->cli))
-		printf("generation %lld is complete in %s; %s copied\n",
-		       (long long)r->next.generation, text_of_user(r->cli, r->dir.path),
+		printf("generation %lld is %s in %s; %s copied\n", (long long)r->next.generation,
+		       r->next.is_partial ? "partial" : "complete",
+		       text_of_user(r->cli, r->dir.path),
 		       text_of_bytes(r->cli, r->copy.progress.bytes));
 	return r->next.is_partial ? CLI_PARTLY : CLI_OK;
 }
