@@ -353,8 +353,19 @@ static int check_unregister(struct cli *cli, const struct view *v, const struct 
 				"broker %d still holds %d replicas: move them first (weir replicas "
 				"reassign --drain %d), or add --keep-replicas",
 				b->id, s.replicas, b->id);
-	return cli_switch(cli, "dry-run") ? CLI_OK
-					  : confirm(cli, "unregister broker", cli->args[0], NULL);
+	return CLI_OK;
+}
+
+static int find_broker_to_unregister(struct cli *cli, int32_t *id)
+{
+	const struct image_broker *b;
+	struct view v;
+	int code = view_load_for_change(cli, &v);
+
+	if (!code && !(code = find_broker(cli, &v, &b)) && !(code = check_unregister(cli, &v, b)))
+		*id = b->id;
+	view_fini(&v);
+	return code;
 }
 
 static int cmd_brokers_unregister(struct cli *cli)
@@ -362,25 +373,21 @@ static int cmd_brokers_unregister(struct cli *cli)
 	Weir__UnregisterBroker unregister = WEIR__UNREGISTER_BROKER__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
 	bool dry = cli_switch(cli, "dry-run");
-	const struct image_broker *b;
 	Weir__Response *response;
-	struct view v;
-	int code = view_load_for_change(cli, &v);
+	int code = find_broker_to_unregister(cli, &unregister.id);
 
-	if (!code && !(code = find_broker(cli, &v, &b)) && !(code = check_unregister(cli, &v, b))) {
-		unregister.id = b->id;
-		request.body_case = WEIR__REQUEST__BODY_UNREGISTER_BROKER;
-		request.unregister_broker = &unregister;
-		if (!dry)
-			code = link_call(cli, &request, "unregister the broker", &response);
-	}
+	request.body_case = WEIR__REQUEST__BODY_UNREGISTER_BROKER;
+	request.unregister_broker = &unregister;
+	/* The broker may have started during the prompt. */
+	if (!code && !dry && !(code = confirm(cli, "unregister broker", cli->args[0], NULL)) &&
+	    !(code = find_broker_to_unregister(cli, &unregister.id)))
+		code = link_call(cli, &request, "unregister the broker", &response);
 	if (!code && out_is_for_people(cli))
 		printf("broker %s   registered -> unregistered%s\n", cli->args[0],
 		       dry ? "   (dry run)" : "");
 	else if (!code)
 		printf("{\"kind\":\"BrokerChange\",\"version\":1,\"id\":%s,\"result\":\"%s\"}\n",
 		       cli->args[0], dry ? "would be unregistered" : "unregistered");
-	view_fini(&v);
 	return code;
 }
 

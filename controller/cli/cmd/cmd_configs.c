@@ -15,6 +15,7 @@
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/view.h"
+#include "controller/cli/model/recheck.h"
 
 #include <stdio.h>
 
@@ -301,18 +302,20 @@ static int send_changes(struct cli *cli, Weir__AlterConfigsResource *changes, bo
 }
 
 /* Validates first, so that no change is confirmed and then refused. */
-static int confirm_loss(struct cli *cli, Weir__AlterConfigsResource *changes,
+static int confirm_loss(struct cli *cli, const struct view *v, Weir__AlterConfigsResource *changes,
 			const struct config_loss *loss)
 {
-	const char *note;
+	const char *note, *name = changes->name;
 	int code = send_changes(cli, changes, true, &note);
 
 	if (code)
 		return code;
 	config_loss_warn(cli, loss, "would be");
-	if (changes->type == RESOURCE_TOPIC)
-		return confirm(cli, "delete records of", changes->name, NULL);
-	return confirm(cli, "delete records by changing the defaults of", cli->args[0], NULL);
+	if (changes->type != RESOURCE_TOPIC)
+		return confirm(cli, "delete records by changing the defaults of", cli->args[0],
+			       NULL);
+	code = confirm(cli, "delete records of", name, NULL);
+	return code ? code : recheck_topics(cli, METADATA_FOR_CHANGE, v, &name, 1);
 }
 
 static int apply_changes(struct cli *cli, struct view *v, const struct config_resource *r,
@@ -326,7 +329,7 @@ static int apply_changes(struct cli *cli, struct view *v, const struct config_re
 	config_loss_find(cli, v, changes, &loss);
 	may_delete = loss.n > 0 || loss.is_partial;
 	asks = may_delete && !is_dry && confirm_is_interactive(cli);
-	if ((asks && (code = confirm_loss(cli, changes, &loss))) ||
+	if ((asks && (code = confirm_loss(cli, v, changes, &loss))) ||
 	    (code = send_changes(cli, changes, is_dry, &note)))
 		return code;
 	if (note)

@@ -6,6 +6,7 @@
 #include "controller/cli/client/permission_note.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/groups/offset_delete.h"
+#include "controller/cli/model/recheck.h"
 
 #include <stdio.h>
 
@@ -127,6 +128,7 @@ static int delete_offsets(struct cli *cli, const struct view *v)
 		return print_plan(cli, &plan, "would be deleted");
 	}
 	if ((code = confirm(cli, "delete committed offsets of group", g.id, NULL)) ||
+	    (code = recheck_offsets(cli, v, &g, &plan)) ||
 	    (code = offset_delete_planned(cli, &g, &plan, &error)))
 		return code;
 	if (error)

@@ -9,6 +9,7 @@
 #include "controller/cli/model/groups/offset_undo.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
+#include "controller/cli/model/recheck.h"
 
 #include <stdio.h>
 
@@ -102,6 +103,7 @@ static int reset(struct cli *cli, const struct view *v, const struct offset_aim 
 	if (is_dry)
 		return offset_plan_print(cli, &plan, "would be set");
 	if ((code = confirm(cli, "reset the offsets of group", g.id, NULL)) ||
+	    (code = recheck_offsets(cli, v, &g, &plan)) ||
 	    (code = offset_plan_commit(cli, &g, &plan)) ||
 	    (code = offset_undo_remove(cli, &g, &plan)))
 		return code;

@@ -6,6 +6,7 @@
 #include "controller/cli/model/groups/offset_file.h"
 #include "controller/cli/model/groups/offset_plan.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/model/recheck.h"
 
 #include <stdio.h>
 
@@ -260,6 +261,8 @@ int cmd_groups_import(struct cli *cli)
 	if (!code && cli_switch(cli, "dry-run")) {
 		code = print(cli, &all, "would be set");
 	} else if (!code && !(code = confirm(cli, "set the offsets of", all.v[0].group.id, NULL))) {
+		for (int i = 0; !code && i < all.n; i++)
+			code = recheck_offsets(cli, &v, &all.v[i].group, &all.v[i].plan);
 		for (int i = 0; !code && i < all.n; i++)
 			code = offset_plan_commit(cli, &all.v[i].group, &all.v[i].plan);
 		if (!code)

@@ -10,6 +10,7 @@
 #include "controller/cli/model/trash/trash.h"
 #include "controller/cli/client/view.h"
 #include "controller/cli/model/trash/trash_remote.h"
+#include "controller/cli/model/recheck.h"
 
 #include <stdio.h>
 
@@ -164,30 +165,28 @@ static int read_assignments(struct cli *cli, Weir__BrokerIds ***out, size_t *n)
 
 /* ---- delete -------------------------------------------------------------------------------- */
 
-/* Nobody is asked to confirm what cannot be done. */
+/* A missing topic is reported before the prompt. */
 static int confirm_all(struct cli *cli)
 {
+	const char *undo =
+		cli_switch(cli, "purge") ? NULL : "while it is in the trash, weir topics undelete";
 	struct view v;
 	int code;
 
 	if (cli_switch(cli, "yes"))
 		return CLI_OK;
-	if (!cli_switch(cli, "if-exists")) {
-		if (!(code = view_load_for_change(cli, &v)))
-			code = view_has_topics(cli, &v, cli->args, cli->n_args);
-		for (int i = 0; !code && i < cli->n_args; i++)
-			trash_remote_warn_of_deletion(cli, v.image, cli->args[i]);
-		view_fini(&v);
-		if (code)
-			return code;
-	}
-	for (int i = 0; i < cli->n_args; i++)
-		if ((code = confirm(cli, "delete topic", cli->args[i],
-				    cli_switch(cli, "purge")
-					    ? NULL
-					    : "while it is in the trash, weir topics undelete")))
-			return code;
-	return CLI_OK;
+	if ((code = view_load_for_change(cli, &v)))
+		return code;
+	if (!cli_switch(cli, "if-exists"))
+		code = view_has_topics(cli, &v, cli->args, cli->n_args);
+	for (int i = 0; !code && i < cli->n_args; i++)
+		trash_remote_warn_of_deletion(cli, v.image, cli->args[i]);
+	for (int i = 0; !code && i < cli->n_args; i++)
+		code = confirm(cli, "delete topic", cli->args[i], undo);
+	if (!code)
+		code = recheck_topics(cli, METADATA_FOR_CHANGE, &v, cli->args, cli->n_args);
+	view_fini(&v);
+	return code;
 }
 
 /* --dry-run: the topics that would be deleted, and the clients that use them. */

@@ -13,6 +13,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
 #include "controller/cli/model/trash/trash.h"
+#include "controller/cli/model/recheck.h"
 #include "kafka/delete_records.h"
 
 #include <inttypes.h>
@@ -254,6 +255,7 @@ static const char *describe_undo(const struct view *v, const struct trim *t)
 static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 {
 	struct cut *cuts = arena_must(&cli->mem, (size_t)t->topic->n_partitions * sizeof(*cuts));
+	const char *name = cli_z(cli, t->topic->name);
 	int n = 0, code, purge_code = CLI_OK;
 	char why[WHY_MAX];
 
@@ -270,7 +272,8 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 	if (cli_switch(cli, "dry-run"))
 		return print_cuts(cli, t, cuts, n, "would be deleted");
 	if ((code = confirm(cli, "delete records of", cli->args[0],
-			    cli_switch(cli, "purge") ? NULL : describe_undo(v, t))))
+			    cli_switch(cli, "purge") ? NULL : describe_undo(v, t))) ||
+	    (code = recheck_topics(cli, METADATA_BASIC, v, &name, 1)))
 		return code;
 	apply_cuts(cli, t, cuts, n);
 	code = print_cuts(cli, t, cuts, n, "deleted");

@@ -97,24 +97,50 @@ static int cmd_txn_describe(struct cli *cli)
 
 /* ---- abort ----------------------------------------------------------------------------------- */
 
+static int find_open_transaction(struct cli *cli, struct coordinator **c, const txn_said **t)
+{
+	int code = txn_find(cli, cli->args[0], c, t);
+
+	if (code || txn_open_ms(*t) >= 0)
+		return code;
+	return cli_fail(cli, CLI_FAILED, "%s has no open transaction: it is %s", cli->args[0],
+			cli_z(cli, (*t)->transaction_state));
+}
+
+/* The producer may commit, and begin another transaction, during the prompt. */
+static int abort_transaction(struct cli *cli)
+{
+	const txn_said *shown, *now;
+	struct coordinator *c;
+	int code;
+
+	if ((code = find_open_transaction(cli, &c, &shown)) ||
+	    (code = confirm(cli, "abort the open transaction of", cli->args[0], NULL)))
+		return code;
+	if (cli_switch(cli, "yes"))
+		return txn_take_over(cli, c, shown);
+	if ((code = find_open_transaction(cli, &c, &now)))
+		return code;
+	if (now->transaction_start_time_ms != shown->transaction_start_time_ms)
+		return cli_fail(
+			cli, CLI_UNSAFE,
+			"%s began another transaction during the prompt, so its producer is "
+			"alive; nothing was changed",
+			cli->args[0]);
+	return txn_take_over(cli, c, now);
+}
+
 static int cmd_txn_abort(struct cli *cli)
 {
 	static const struct out_column columns[] = { { "ID", "id", OUT_LEFT },
 						     { "RESULT", "result", OUT_LEFT } };
-	const txn_said *t;
-	struct coordinator *b;
 	struct view v;
 	struct out o;
 	int code;
 
 	if ((code = view_load(cli, &v)))
 		return code;
-	if (!(code = txn_find(cli, cli->args[0], &b, &t)) && txn_open_ms(t) < 0)
-		code = cli_fail(cli, CLI_FAILED, "%s has no open transaction: it is %s",
-				cli->args[0], cli_z(cli, t->transaction_state));
-	if (!code)
-		code = confirm(cli, "abort the open transaction of", cli->args[0], NULL);
-	if (!code && !(code = txn_take_over(cli, b, t))) {
+	if (!(code = abort_transaction(cli))) {
 		out_begin(&o, cli, "TransactionChangeList", columns, ARRAY_LEN(columns));
 		out_z(&o, cli->args[0]);
 		out_z(&o, "aborted");

@@ -186,6 +186,23 @@ static void merge(struct group_look *g)
 	g->n = n;
 }
 
+static struct group_partition *find_partition(const struct group_look *g, struct str topic_name,
+					      int32_t number)
+{
+	struct image_topic topic = { .name = topic_name };
+	struct group_partition key = { .topic = &topic, .number = number };
+
+	return g->n ? bsearch(&key, g->v, (size_t)g->n, sizeof(key), by_partition) : NULL;
+}
+
+int64_t group_find_committed(const struct group_look *g, const struct image_topic *t,
+			     int32_t number)
+{
+	const struct group_partition *p = find_partition(g, t->name, number);
+
+	return p ? p->committed : -1;
+}
+
 static bool has_end(const struct group_partition *p)
 {
 	return p->lag && p->lag->has_end;
@@ -205,10 +222,7 @@ static void read_lag(struct cli *cli, struct group_look *g)
 	g->lag = all->groups[0];
 	for (size_t i = 0; i < g->lag->n_partitions; i++) {
 		const Weir__PartitionLag *l = g->lag->partitions[i];
-		struct image_topic topic = { .name = str_of(l->topic) };
-		struct group_partition key = { .topic = &topic, .number = l->partition };
-		struct group_partition *p =
-			g->n ? bsearch(&key, g->v, (size_t)g->n, sizeof(key), by_partition) : NULL;
+		struct group_partition *p = find_partition(g, str_of(l->topic), l->partition);
 
 		if (p && l->share && l->committed >= 0)
 			p->committed = l->committed;

@@ -61,6 +61,8 @@ must_check int group_fail(struct cli *, const struct group_look *, int error, co
 			  const char *operation);
 /* Prints that the coordinator does not respond.  Returns an exit code. */
 must_check int group_fail_silent(struct cli *, const struct group_look *);
+/* Returns -1 if the group has no offset for the partition. */
+int64_t group_find_committed(const struct group_look *, const struct image_topic *, int32_t number);
 int64_t group_lag(const struct group_partition *); /* records; -1: unknown */
 /* Adds partitions while a group is looked at. */
 void group_add(struct cli *, struct group_look *, const struct group_partition *);

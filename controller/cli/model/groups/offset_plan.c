@@ -15,14 +15,6 @@ enum { COMMIT_VERSION = 8 };
 
 /* ---- which partitions ------------------------------------------------------------------------ */
 
-static int64_t committed_of(const struct group_look *g, const struct image_topic *t, int32_t number)
-{
-	for (int i = 0; i < g->n; i++)
-		if (g->v[i].topic == t && g->v[i].number == number)
-			return g->v[i].committed;
-	return -1;
-}
-
 static void offset_plan_add(struct cli *cli, const struct group_look *g,
 			    const struct image_topic *t, int32_t partition, struct offset_plan *p)
 {
@@ -30,7 +22,7 @@ static void offset_plan_add(struct cli *cli, const struct group_look *g,
 	p->v[p->n++] = (struct offset_step){
 		.at = { .topic = t,
 			.number = partition,
-			.committed = committed_of(g, t, partition),
+			.committed = group_find_committed(g, t, partition),
 			.start = -1,
 			.end = -1 },
 		.to = -1,

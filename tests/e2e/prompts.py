@@ -1,0 +1,106 @@
+#!/usr/bin/python3
+"""prompts.py - a confirmation does not apply to a state that arose while the prompt was waiting."""
+import os
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib.clients import producer, send_ok, values
+from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
+from lib.terminal import run_on_terminal
+
+UNSAFE = 6
+SMALL_LOGS = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
+
+
+def confirm(c, line, reply, meanwhile=lambda: None):
+    code, output = run_on_terminal([WEIR, *line.format(dir=c.dir).split(), "-b", c.nodes[1]["address"]], reply, meanwhile)
+    expect("to confirm: " in output, f"`{line}` did not prompt: {output}")
+    return code, output
+
+
+def expect_refusal(c, line, reply, meanwhile, words):
+    code, output = confirm(c, line, reply, meanwhile)
+    expect(code == UNSAFE and words in output, f"`{line}` ended with {code}: {output}")
+
+
+def recreate_topic(c):
+    c.weir("topics", "delete", "t", "--yes", "--if-exists")
+    c.weir("topics", "create", "t", "-p", "1")
+    p = producer(c)
+    for value in (b"a", b"b", b"c"):
+        send_ok(p, "t", value)
+
+
+def set_offset(c, offset):
+    c.weir("groups", "reset-offsets", "g", "t", "--to", str(offset), "--yes")
+
+
+def read_offsets(c):
+    return c.weir("groups", "export", "g").stdout
+
+
+@test
+def a_new_topic_of_the_same_name_is_left_alone():
+    with Cluster(1, conf=SMALL_LOGS) as c:
+        expect_refusal(c, "topics delete t --if-exists", "t", lambda: recreate_topic(c), "a new topic t")
+        for line, reply in (("topics delete t --purge", "t"), ("configs set topics/t retention.ms=1", "t"),
+                            ("topics trim t --before latest", "t"), ("groups reset-offsets g t --to latest", "g")):
+            expect_refusal(c, line, reply, lambda: recreate_topic(c), "a new topic t")
+            expect_eq(values(c, "t"), [b"a", b"b", b"c"], f"records after `{line}`")
+        expect_eq(confirm(c, "topics delete t", "t", lambda: c.create("other", rf=1))[0], 0, "exit code after an unrelated change")
+
+
+@test
+def an_offset_that_changed_is_not_overwritten():
+    with Cluster(1, conf=SMALL_LOGS) as c:
+        recreate_topic(c)
+        set_offset(c, 3)
+        changed = read_offsets(c)
+        with open(f"{c.dir}/offsets.csv", "w") as f:
+            f.write("g,t,0,0\n")
+        for line in ("groups reset-offsets g t --shift -1", "groups import {dir}/offsets.csv", "groups delete-offsets g t"):
+            set_offset(c, 2)
+            expect_refusal(c, line, "g", lambda: set_offset(c, 3), "t-0 changed")
+            expect_eq(read_offsets(c), changed, f"offsets after `{line}`")
+            expect_eq(confirm(c, line, "g")[0], 0, f"exit code of `{line}` without a change")
+        for _ in range(2):
+            expect_eq(confirm(c, "groups reset-offsets queue t --share --to 1", "queue")[0], 0, "exit code for a share group")
+
+
+@test
+def only_the_same_transaction_is_aborted():
+    with Cluster(1, conf=SMALL_LOGS) as c:
+        c.create("t", rf=1)
+        p = producer(c, transactional_id="tx")
+        p.init_transactions(60)
+
+        def begin():
+            p.begin_transaction()
+            send_ok(p, "t", b"x")
+
+        def commit_and_begin():
+            p.commit_transaction(60)
+            begin()
+        begin()
+        expect_refusal(c, "txn abort tx", "tx", commit_and_begin, "another transaction")
+        code, output = confirm(c, "txn abort tx", "tx", lambda: p.commit_transaction(60))
+        expect(code == 1 and "no open transaction" in output, f"exit code {code}: {output}")
+        begin()    # the producer was not fenced
+        code, output = confirm(c, "txn abort tx", "tx")
+        expect(code == 0 and "aborted" in output, f"exit code {code}: {output}")
+
+
+@test
+def a_broker_that_has_returned_stays_registered():
+    with Cluster(2) as c:
+        c.kill(2)
+        wait_for(lambda: "fenced" in c.weir("brokers", "list").stdout, 30, "broker 2 to be fenced")
+
+        def bring_back():
+            c.restart(2)
+            wait_for(lambda: "fenced" not in c.weir("brokers", "list").stdout, 30, "broker 2 to be up")
+        expect_refusal(c, "brokers unregister 2", "2", bring_back, "broker 2 is up")
+
+
+if __name__ == "__main__":
+    main()
