@@ -156,6 +156,23 @@ static void finish_unseen(struct change *c)
 	finish(c, code_of(RAFT_UNKNOWN, c->op), why);
 }
 
+/* A new set counts at once, and cannot be taken back without its majority.  A member that has just
+ * hung does not count as silent yet, so each must have responded since the request. */
+static bool awaits_member(const struct change *c)
+{
+	const struct raft *r = &c->quorum->raft;
+	int64_t now_ms = env_mono_ms(c->quorum->env);
+
+	for (const struct raft_peer *p = r->peers; p < r->peers + r->n_peers; p++) {
+		bool is_member = p->who.id == c->voter.id ? c->op == RAFT_ADD : p->is_voter;
+
+		if (is_member && p->contact_ms <= c->began_ms &&
+		    now_ms - p->contact_ms < r->o.election_min_ms)
+			return true;
+	}
+	return false;
+}
+
 static void try_change(void *arg)
 {
 	struct change *c = arg;
@@ -172,6 +189,15 @@ static void try_change(void *arg)
 	}
 	if (!quorum_leads(q)) {
 		finish(c, KERR_NOT_CONTROLLER, "this controller lost the leadership");
+		return;
+	}
+	if (awaits_member(c)) {
+		if (env_mono_ms(q->env) < c->until_ms)
+			timer_after_ms(q->env, &c->again, AGAIN_MS);
+		else
+			finish(c, KERR_REQUEST_TIMED_OUT,
+			       "a controller of the new quorum has not responded; nothing was "
+			       "changed");
 		return;
 	}
 	find_directory(c);
