@@ -24,12 +24,13 @@ static int build(struct cli *, Weir__ElectLeaders *);
 static int elect_to(struct cli *, const char *text);
 static void add_partition(struct cli *, Weir__ElectLeaders *, struct str topic, int32_t partition);
 static int elect_unclean(struct cli *, const struct view *, const Weir__ElectLeaders *asked);
-static int elect_these(struct cli *, const struct view *before, const Weir__ElectLeaders *);
+static int elect_these(struct cli *, const struct view *before, const struct view *order,
+		       const Weir__ElectLeaders *);
 static int ask(struct cli *, const Weir__ElectLeaders *, Weir__ElectResults *);
 static void add_results(struct cli *, const Weir__ElectResults *more, Weir__ElectResults *);
 static int tell_intent(struct cli *, const struct view *, const Weir__ElectLeaders *);
-static int report(struct cli *, const struct view *before, const Weir__ElectResults *,
-		  int64_t took_ms);
+static int report(struct cli *, const struct view *before, const struct view *order,
+		  const Weir__ElectResults *, int64_t took_ms);
 
 int cmd_leaders_elect(struct cli *cli)
 {
@@ -48,7 +49,7 @@ int cmd_leaders_elect(struct cli *cli)
 	else if (elect.type == TYPE_UNCLEAN)
 		code = elect_unclean(cli, &before, &elect);
 	else
-		code = elect_these(cli, &before, &elect);
+		code = elect_these(cli, &before, &before, &elect);
 	view_fini(&before);
 	return code;
 }
@@ -84,7 +85,8 @@ static int elect_unclean(struct cli *cli, const struct view *v, const Weir__Elec
 	}
 	if (code)
 		return code;
-	return report(cli, v, unclean_answers(cli, v, asked, &results), cli_now_ms() - began_ms);
+	return report(cli, v, NULL, unclean_answers(cli, v, asked, &results),
+		      cli_now_ms() - began_ms);
 }
 
 static const struct image_partition *partition_of(const struct view *v,
@@ -196,13 +198,15 @@ static int tell_intent(struct cli *cli, const struct view *v, const Weir__ElectL
 	return CLI_OK;
 }
 
-static int elect_these(struct cli *cli, const struct view *before, const Weir__ElectLeaders *elect)
+/* `order` has the preferred replicas that are to lead. */
+static int elect_these(struct cli *cli, const struct view *before, const struct view *order,
+		       const Weir__ElectLeaders *elect)
 {
 	Weir__ElectResults results = WEIR__ELECT_RESULTS__INIT;
 	int64_t began_ms = cli_now_ms();
 	int code = ask(cli, elect, &results);
 
-	return code ? code : report(cli, before, &results, cli_now_ms() - began_ms);
+	return code ? code : report(cli, before, order, &results, cli_now_ms() - began_ms);
 }
 
 /* Many partitions are asked for in several requests: one has its limits, and so has a frame. */
@@ -258,9 +262,31 @@ int cmd_leaders_balance(struct cli *cli)
 	else if (elect.n_partitions == 0 || cli_switch(cli, "dry-run"))
 		print_intent(cli, &v, &elect);
 	else
-		code = elect_these(cli, &v, &elect);
+		code = elect_these(cli, &v, &v, &elect);
 	view_fini(&v);
 	return code;
+}
+
+/* Also lists a partition whose new first replica has failed meanwhile, so that it is reported. */
+static int list_unmoved(struct cli *cli, const struct view *v, const struct plan *plan,
+			Weir__ElectLeaders *out)
+{
+	out->type = TYPE_PREFERRED;
+	out->partitions = arena_must(&cli->mem, (size_t)(plan->n + 1) * sizeof(*out->partitions));
+	for (const struct plan_item *item = plan->v; item < plan->v + plan->n; item++) {
+		const struct image_topic *t = image_topic_named(v->image, item->topic);
+		const struct image_partition *p = t ? image_partition(t, item->partition) : NULL;
+
+		if (p && p->replicas.v[0] != item->replicas.v[0])
+			return cli_fail(cli, CLI_FAILED,
+					"the replicas of %s-%d were changed again meanwhile, so no "
+					"leader was elected; see: weir events %s",
+					cli_z(cli, item->topic), item->partition,
+					cli_z(cli, item->topic));
+		if (!p || p->leader != item->replicas.v[0])
+			add_partition(cli, out, item->topic, item->partition);
+	}
+	return CLI_OK;
 }
 
 /* The order of the replicas is changed first, so that the broker does not get its leaders back with
@@ -283,11 +309,12 @@ static int move_leaders(struct cli *cli, struct view *v, struct plan *plan)
 				results->partitions[i]->partition);
 	if (code || (code = view_load_for_change(cli, &after)))
 		return code;
-	if (away(cli, &after, plan, &elect))
-		code = elect_these(cli, v, &elect);
-	else if (out_is_for_people(cli))
+	code = list_unmoved(cli, &after, plan, &elect);
+	if (!code && elect.n_partitions > 0)
+		code = elect_these(cli, v, &after, &elect);
+	else if (!code && out_is_for_people(cli))
 		puts("no leader needs to move");
-	else
+	else if (!code)
 		print_intent(cli, &after, &elect);
 	view_fini(&after);
 	return code;
@@ -495,21 +522,40 @@ static void print_sentence(struct cli *cli, const Weir__ElectResult *r,
 		       is->leader_epoch, took_ms);
 }
 
-/* Old -> new, as it stands in the metadata after the answer. */
-static int report(struct cli *cli, const struct view *before, const Weir__ElectResults *results,
-		  int64_t took_ms)
+/* The controller responds when the brokers know of the election, or have failed.  The new leader
+ * may be one that failed. */
+static Weir__ElectResult check_result(const Weir__ElectResult *r, const struct view *order,
+				      const struct image_partition *is)
+{
+	const struct image_partition *wanted = order ? find(order, r) : NULL;
+	Weir__ElectResult checked = *r;
+
+	if (r->code == KERR_NONE && wanted && is && is->leader != wanted->replicas.v[0]) {
+		checked.code = KERR_PREFERRED_LEADER_NOT_AVAILABLE;
+		checked.message =
+			(char *)(uintptr_t)"The elected replica has lost the leadership again.";
+	}
+	return checked;
+}
+
+/* Prints old and new leaders, from the metadata after the response.  `order` is NULL for an unclean
+ * election. */
+static int report(struct cli *cli, const struct view *before, const struct view *order,
+		  const Weir__ElectResults *results, int64_t took_ms)
 {
 	size_t failed = 0;
 	struct view after;
 	struct out o;
-	int code = view_load(cli, &after);
+	int code = view_load_for_change(cli, &after);
 
 	if (code)
 		return code;
 	out_begin(&o, cli, "ElectionList", columns, ARRAY_LEN(columns));
 	for (size_t i = 0; i < results->n_partitions; i++) {
-		const Weir__ElectResult *r = results->partitions[i];
-		const struct image_partition *was = find(before, r), *is = find(&after, r);
+		const struct image_partition *was = find(before, results->partitions[i]);
+		const struct image_partition *is = find(&after, results->partitions[i]);
+		const Weir__ElectResult checked = check_result(results->partitions[i], order, is);
+		const Weir__ElectResult *r = &checked;
 
 		result_row(&o, r);
 		leader_cells(&o, was, is);

@@ -129,7 +129,9 @@ static int change(struct cli *cli, bool held)
 	struct change c = { .cli = cli, .held = held };
 	const char *is = held ? "held" : "up";
 	struct view v;
-	int code = health_load_view(cli, METADATA_FOR_CHANGE, &v);
+	int code = held && !cli_switch(cli, "allow-unavailable")
+			   ? health_load_fresh_view(cli, METADATA_FOR_CHANGE, &v)
+			   : view_load_for_change(cli, &v);
 
 	if (code)
 		return code;

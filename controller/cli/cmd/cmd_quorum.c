@@ -12,6 +12,8 @@
 #include <stdio.h>
 #include <time.h>
 
+#define TRANSFER_MS 5000 /* without --timeout */
+
 static void row(struct out *, const Weir__Quorum *, const Weir__QuorumMember *, int64_t now_ms);
 static int change(struct cli *, const Weir__Request *, const char *what, const char *done);
 
@@ -233,6 +235,23 @@ static int cmd_quorum_transfer_leader(struct cli *cli)
 	return change(cli, &request, "transfer the leadership", "takes over");
 }
 
+/* The leader responds when it begins a transfer, which fails if the successor has just died. */
+static int send_change(struct cli *cli, const Weir__Request *request, const char *what,
+		       Weir__Response **response)
+{
+	const Weir__Quorum *before;
+	int code;
+
+	if (request->body_case != WEIR__REQUEST__BODY_TRANSFER_LEADER)
+		return link_call(cli, request, what, response);
+	if ((code = quorum_load(cli, &before)) ||
+	    (code = link_call(cli, request, what, response)) || (*response)->status->message)
+		return code;
+	return quorum_await_leader(
+		cli, request->transfer_leader->has_to ? request->transfer_leader->to : -1,
+		before->epoch, cli_flag(cli, "timeout") ? cli->timeout_ms : TRANSFER_MS);
+}
+
 static int change(struct cli *cli, const Weir__Request *request, const char *what, const char *done)
 {
 	static const struct out_column columns[] = { { "CONTROLLER", "controller", OUT_LEFT },
@@ -243,7 +262,7 @@ static int change(struct cli *cli, const Weir__Request *request, const char *wha
 	bool dry = cli_switch(cli, "dry-run");
 	Weir__Response *response;
 	struct out o;
-	int code = dry ? CLI_OK : link_call(cli, request, what, &response);
+	int code = dry ? CLI_OK : send_change(cli, request, what, &response);
 
 	if (code)
 		return code;
@@ -299,7 +318,9 @@ const struct cmd quorum_commands[] = {
 		     FLAG_DRY_RUN,
 		     FLAG_YES } },
 	{ "quorum transfer-leader", "[ID]", 0, 1,
-	  "transfer the quorum's leadership to another controller", NULL,
+	  "transfer the quorum's leadership to another controller",
+	  "Waits for the new leader, for 5 s or --timeout. Exit code 1 if another controller than\n"
+	  "ID wins, 3 if none takes over.",
 	  "weir quorum transfer-leader 102", .json = "QuorumChangeList[controller:str result:str]",
 	  .run = cmd_quorum_transfer_leader, .flags = { FLAG_DRY_RUN } },
 	{ "quorum recover", "DIR", 1, 1,

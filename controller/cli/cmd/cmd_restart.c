@@ -246,7 +246,7 @@ int cmd_cluster_can_restart(struct cli *cli)
 	if (parse_i32(str_of(cli->args[0]), &d.node))
 		return cli_fail(cli, CLI_USAGE, "%s is not a node: write its id, for example 2",
 				cli->args[0]);
-	if ((code = health_load_fresh_view(cli, &v)))
+	if ((code = health_load_fresh_view(cli, METADATA_BASIC, &v)))
 		return code;
 	if ((code = judge(cli, &v, &d)))
 		goto out;

@@ -1,5 +1,6 @@
 /* health.c - see health.h. */
 #include "controller/cli/model/health.h"
+#include "controller/cli/model/quorum_view.h"
 #include "controller/cli/model/broker_condition.h"
 #include "controller/cli/client/link.h"
 
@@ -55,9 +56,19 @@ int health_load_view(struct cli *cli, enum metadata_need need, struct view *v)
 	return load_view(cli, need, v, false);
 }
 
-int health_load_fresh_view(struct cli *cli, struct view *v)
+int health_load_fresh_view(struct cli *cli, enum metadata_need need, struct view *v)
 {
-	return load_view(cli, METADATA_BASIC, v, true);
+	int code = load_view(cli, need, v, true);
+	bool has_changed;
+
+	if (code || !view_is_current(v) || v->controller->n_voters < 2 || cli->only_part ||
+	    cli_flag(cli, "saved"))
+		return code;
+	code = quorum_await_responses(cli, &has_changed);
+	if (!code && !has_changed)
+		return CLI_OK;
+	view_fini(v);
+	return code ? code : load_view(cli, need, v, true);
 }
 
 void health_judge(struct cli *cli, const struct view *v, struct health *h)

@@ -6,8 +6,9 @@
 
 /* view_load that waits briefly for missing reports, as after a change of the controller. */
 must_check int health_load_view(struct cli *, enum metadata_need, struct view *);
-/* The same, but the reports must be newer than this call: a fault may have just begun. */
-must_check int health_load_fresh_view(struct cli *, struct view *);
+/* The same, but brokers and voters must have responded since this call: a fault may have just
+ * begun. */
+must_check int health_load_fresh_view(struct cli *, enum metadata_need, struct view *);
 struct health_facts health_get_facts(const struct cli *, const struct view *);
 void health_judge(struct cli *, const struct view *, struct health *);
 /* health_clients.c: asks the coordinators now about groups and transactions. */

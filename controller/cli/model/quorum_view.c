@@ -1,8 +1,10 @@
 /* quorum_view.c - see quorum_view.h.  Times are the leader's: its own last contact is its now. */
 #include "controller/cli/model/quorum_view.h"
+#include "controller/cli/base/out.h"
 #include "controller/cli/client/link.h"
 
 #define SILENT_MS 2000 /* several heartbeats */
+#define POLL_MS 25
 
 int quorum_load(struct cli *cli, const Weir__Quorum **out)
 {
@@ -77,4 +79,57 @@ int64_t quorum_lag(const Weir__Quorum *q)
 		if (q->members[i]->is_voter)
 			lag = i64_max(lag, leader->log_end - i64_max(0, q->members[i]->log_end));
 	return lag;
+}
+
+static bool awaits_voter(const Weir__Quorum *q, int64_t since_ms)
+{
+	for (size_t i = 0; i < q->n_members; i++) {
+		const Weir__QuorumMember *m = q->members[i];
+
+		if (m->is_voter && m->id != q->leader && quorum_is_up(q, m) &&
+		    m->last_fetch_ms <= since_ms)
+			return true;
+	}
+	return false;
+}
+
+int quorum_await_responses(struct cli *cli, bool *has_changed)
+{
+	int64_t deadline_ms = cli_now_ms() + 2 * SILENT_MS; /* the leader's clock may jump */
+	const Weir__Quorum *first, *q;
+	int code = quorum_load(cli, &first);
+
+	*has_changed = true;
+	if (code || !leader_of(first))
+		return code;
+	for (q = first;
+	     awaits_voter(q, leader_of(first)->last_fetch_ms) && cli_now_ms() < deadline_ms;) {
+		cli_sleep_ms(POLL_MS);
+		if ((code = quorum_load(cli, &q)))
+			return code;
+	}
+	*has_changed = q->epoch != first->epoch || quorum_alive(q) < quorum_voters(q);
+	return CLI_OK;
+}
+
+int quorum_await_leader(struct cli *cli, int32_t id, int64_t after_epoch, int64_t wait_ms)
+{
+	int64_t deadline_ms = cli_now_ms() + wait_ms;
+	const Weir__Quorum *q;
+	int code;
+
+	while (!(code = quorum_load(cli, &q)) && (q->epoch <= after_epoch || q->leader < 0) &&
+	       cli_now_ms() < deadline_ms)
+		cli_sleep_ms(POLL_MS);
+	if (code)
+		return code;
+	if (q->epoch <= after_epoch || q->leader < 0)
+		return cli_fail(
+			cli, CLI_UNREACHABLE,
+			"no other controller has taken over within %s; see: weir quorum describe",
+			text_of_duration(cli, wait_ms));
+	if (id >= 0 && q->leader != id)
+		return cli_fail(cli, CLI_FAILED, "controller %d was elected instead of %d",
+				q->leader, id);
+	return CLI_OK;
 }

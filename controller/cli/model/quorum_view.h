@@ -15,3 +15,8 @@ int32_t quorum_alive(const Weir__Quorum *);
 int32_t quorum_voters(const Weir__Quorum *);
 /* How many records the voter furthest behind lacks; -1: unknown. */
 int64_t quorum_lag(const Weir__Quorum *);
+/* Waits until each voter has responded to the leader again, or counts as silent.  *has_changed: an
+ * earlier view may be out of date, because a voter is silent or there was an election. */
+must_check int quorum_await_responses(struct cli *, bool *has_changed);
+/* Waits for an election after that epoch, which controller `id` must win; -1: any. */
+must_check int quorum_await_leader(struct cli *, int32_t id, int64_t after_epoch, int64_t wait_ms);

@@ -36,7 +36,7 @@ static int load_view(struct restart *s)
 	link_close(cli->link); /* its node may have restarted, or lost the leadership */
 	cli->link = NULL;
 	arena_reset(&cli->mem);
-	if ((code = health_load_fresh_view(cli, &s->now.view)) ||
+	if ((code = health_load_fresh_view(cli, METADATA_BASIC, &s->now.view)) ||
 	    (code = node_list_load(cli, &s->now.view, &s->now.nodes)))
 		return code;
 	if (!s->now.nodes.is_current || s->now.nodes.n == 0)
