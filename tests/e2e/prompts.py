@@ -4,9 +4,11 @@ import os
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib import mirror
 from lib.clients import producer, send_ok, values
 from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
 from lib.terminal import run_on_terminal
+from lib.tier import Tiered, write_records
 
 UNSAFE = 6
 SMALL_LOGS = {"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}
@@ -48,6 +50,72 @@ def a_new_topic_of_the_same_name_is_left_alone():
             expect_refusal(c, line, reply, lambda: recreate_topic(c), "a new topic t")
             expect_eq(values(c, "t"), [b"a", b"b", b"c"], f"records after `{line}`")
         expect_eq(confirm(c, "topics delete t", "t", lambda: c.create("other", rf=1))[0], 0, "exit code after an unrelated change")
+
+
+@test
+def a_purge_takes_no_more_than_was_confirmed():
+    with Cluster(1) as c:
+        def trim(before):
+            c.weir("topics", "trim", "t", "--before", str(before), "--yes")
+        recreate_topic(c)
+        trim(1)
+        expect_refusal(c, "trash purge t", "t", lambda: trim(2), "grew")
+        expect_refusal(c, "topics trim t --before 2 --purge", "t", lambda: trim(3), "later records")
+        expect("earlier trims" in c.weir("topics", "trim", "t", "--before", "1", "--purge", "--dry-run").stderr, "no note on earlier trims")
+        c.weir("trash", "restore", "t", "--as", "copy")
+        expect_eq(values(c, "copy"), [b"a", b"b", b"c"], "the restored records")
+        c.weir("topics", "delete", "copy", "--yes")
+        wait_for(lambda: c.json("trash", "list", "copy")["items"], 30, "the topic to be in the trash")
+        expect_refusal(c, "trash purge copy", "copy", lambda: c.weir("topics", "undelete", "copy"), "left the trash")
+        send_ok(producer(c), "t", b"d")
+        trim(4)
+        for line in ("trash purge t", "topics trim t --before latest --purge"):
+            expect_eq(confirm(c, line, "t")[0], 0, f"exit code of `{line}` without a change")
+
+
+@test
+def a_purge_takes_no_more_from_the_object_store():
+    with Tiered(1) as c:
+        def trim(before):
+            c.weir("topics", "trim", "t", "--before", str(before), "--yes")
+            wait_for(lambda: c.json("tier", "status", "t")["items"][0]["start"] == before, 60, "the trim to reach the store")
+        c.create_tiered("t", local_retention_ms=1)
+        write_records(c, "t", range(100))
+        c.wait_only_remote("t", 100)
+        trim(30)
+        expect_refusal(c, "trash purge t", "t", lambda: trim(70), "during the prompt")
+        expect_eq(confirm(c, "trash purge t", "t")[0], 0, "exit code without a change")
+
+
+@test
+def a_default_deletes_only_from_the_listed_topics():
+    with Cluster(1) as c:
+        line = "configs set brokers/ log.retention.ms=1"
+        recreate_topic(c)
+        c.weir("topics", "create", "kept", "-p", "1", "-c", "retention.ms=-1")
+        send_ok(producer(c), "kept", b"x")
+        expect_refusal(c, line, "brokers/", lambda: c.weir("configs", "unset", "topics/kept", "retention.ms", "--yes"), "topic kept")
+        expect_eq(confirm(c, line, "brokers/")[0], 0, "exit code with both topics listed")
+
+
+@test
+def a_reversal_skips_only_the_topics_that_it_showed():
+    with mirror.pair() as (east, west):
+        recreate_topic(east)
+        mirror.create(west, east)
+        mirror.wait_caught_up(west, east, "t")
+        mirror.failover(west)
+        expect_refusal(west, "mirror reverse m", "m", lambda: recreate_topic(east), "deleted at the source")
+
+
+@test
+def each_group_to_delete_is_confirmed():
+    with Cluster(1, conf=SMALL_LOGS) as c:
+        recreate_topic(c)
+        for group in ("g", "other"):
+            c.weir("groups", "reset-offsets", group, "t", "--to", "1", "--yes")
+        expect_refusal(c, "groups delete g other", "g", lambda: None, "other: not confirmed")
+        expect_eq(len(c.json("groups", "list")["items"]), 2, "groups")
 
 
 @test

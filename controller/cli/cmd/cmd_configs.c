@@ -311,9 +311,11 @@ static int confirm_loss(struct cli *cli, const struct view *v, Weir__AlterConfig
 	if (code)
 		return code;
 	config_loss_warn(cli, loss, "would be");
-	if (changes->type != RESOURCE_TOPIC)
-		return confirm(cli, "delete records by changing the defaults of", cli->args[0],
+	if (changes->type != RESOURCE_TOPIC) {
+		code = confirm(cli, "delete records by changing the defaults of", cli->args[0],
 			       NULL);
+		return code ? code : recheck_config_loss(cli, changes, loss);
+	}
 	code = confirm(cli, "delete records of", name, NULL);
 	return code ? code : recheck_topics(cli, METADATA_FOR_CHANGE, v, &name, 1);
 }

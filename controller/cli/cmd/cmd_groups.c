@@ -172,7 +172,8 @@ static int cmd_groups_delete(struct cli *cli)
 
 	if ((code = view_load(cli, &v)))
 		return code;
-	code = confirm(cli, "delete, with all offsets, the group", cli->args[0], NULL);
+	for (int i = 0; !code && i < cli->n_args; i++)
+		code = confirm(cli, "delete, with all offsets, the group", cli->args[i], NULL);
 	out_begin(&o, cli, "GroupChangeList", columns, ARRAY_LEN(columns));
 	for (int i = 0; !code && i < cli->n_args; i++) {
 		int error = 0;

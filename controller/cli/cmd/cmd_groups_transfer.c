@@ -248,6 +248,17 @@ static int print(struct cli *cli, const struct imports *all, const char *done)
 	return offset_plan_code(n, failed);
 }
 
+static int confirm_import(struct cli *cli, const struct imports *all)
+{
+	const char *what =
+		all->n == 1 ? "set the offsets of"
+			    : arena_printf(&cli->mem,
+					   "set the offsets of %d groups, beginning with", all->n)
+				      .at;
+
+	return confirm(cli, what, all->v[0].group.id, NULL);
+}
+
 int cmd_groups_import(struct cli *cli)
 {
 	struct imports all = { 0 };
@@ -260,7 +271,7 @@ int cmd_groups_import(struct cli *cli)
 	code = prepare(cli, &v, &file, &all);
 	if (!code && cli_switch(cli, "dry-run")) {
 		code = print(cli, &all, "would be set");
-	} else if (!code && !(code = confirm(cli, "set the offsets of", all.v[0].group.id, NULL))) {
+	} else if (!code && !(code = confirm_import(cli, &all))) {
 		for (int i = 0; !code && i < all.n; i++)
 			code = recheck_offsets(cli, &v, &all.v[i].group, &all.v[i].plan);
 		for (int i = 0; !code && i < all.n; i++)

@@ -7,6 +7,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/trash/trash.h"
 #include "controller/cli/model/trash/trash_remote.h"
+#include "controller/cli/model/recheck.h"
 
 static bool is_topic_back(const struct view *v, const struct trash_item *item)
 {
@@ -256,6 +257,12 @@ static int announce_remote_purge(struct cli *cli, const struct view *v,
 	return CLI_OK;
 }
 
+/* Returns NULL if the argument is an item's id, or missing. */
+static const char *get_named_topic(const struct cli *cli)
+{
+	return cli->n_args > 0 && !looks_like_id(cli->args[0]) ? cli->args[0] : NULL;
+}
+
 static int purge_items(struct cli *cli, const struct view *v, struct trash_list *list)
 {
 	struct remote_topic *remote;
@@ -271,6 +278,9 @@ static int purge_items(struct cli *cli, const struct view *v, struct trash_list 
 	if (!code && list->n_items + n_remote > 0 && !cli_switch(cli, "dry-run")) {
 		code = confirm(cli, "purge the trash of", cli->n_args > 0 ? cli->args[0] : "all",
 			       NULL);
+		code = code ? code : recheck_trash(cli, v, get_named_topic(cli), list);
+		for (int32_t i = 0; !code && i < n_remote; i++)
+			code = recheck_remote_trash(cli, v, remote[i].name, remote[i].id);
 		for (int32_t i = 0; !code && i < list->n_items; i++)
 			code = trash_purge_item(cli, v, &list->items[i], -1);
 		for (int32_t i = 0; !code && i < list->n_items; i++)
@@ -286,9 +296,7 @@ static int cmd_trash_purge(struct cli *cli)
 	if (cli_switch(cli, "all") == (cli->n_args > 0))
 		return cli_fail(cli, CLI_USAGE,
 				"name one ID or topic from weir trash list, or add --all");
-	return run_with_trash(cli,
-			      cli->n_args > 0 && !looks_like_id(cli->args[0]) ? cli->args[0] : NULL,
-			      view_load, purge_items);
+	return run_with_trash(cli, get_named_topic(cli), view_load, purge_items);
 }
 
 static int restore_named(struct cli *cli, const struct view *v, const struct trash_list *list,

@@ -252,6 +252,37 @@ static const char *describe_undo(const struct view *v, const struct trim *t)
 		       : "while they are in the trash, weir trash restore";
 }
 
+static void warn_of_earlier_trims(const char *topic, const struct cut *cuts, int n)
+{
+	for (int i = 0; i < n; i++)
+		if (cuts[i].from > 0) {
+			fprintf(stderr,
+				"note: --purge also deletes the earlier trims of these partitions "
+				"from the trash; see: weir trash list %s\n",
+				topic);
+			return;
+		}
+}
+
+/* Records that were trimmed during the prompt would be purged too. */
+static int recheck_starts(struct cli *cli, const struct trim *t, const struct cut *cuts, int n)
+{
+	struct cut *now = arena_must(&cli->mem, (size_t)n * sizeof(*now));
+	const struct partition_task *starts;
+
+	if (!cli_switch(cli, "purge") || cli_switch(cli, "yes"))
+		return CLI_OK;
+	memcpy(now, cuts, (size_t)n * sizeof(*now));
+	starts = list_offsets(cli, t, now, n, LIST_EARLIEST);
+	for (int i = 0; i < n; i++) {
+		if (now[i].code != cuts[i].code)
+			return recheck_refuse(cli, "a partition became unavailable");
+		if (!now[i].code && dispatch_get_offset(&starts[i]) > cuts[i].to)
+			return recheck_refuse(cli, "later records were deleted");
+	}
+	return CLI_OK;
+}
+
 static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 {
 	struct cut *cuts = arena_must(&cli->mem, (size_t)t->topic->n_partitions * sizeof(*cuts));
@@ -269,11 +300,14 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 	plan_cuts(cli, v, t, cuts, n);
 	if ((code = refuse_beyond(cli, t, cuts, n)))
 		return code;
+	if (cli_switch(cli, "purge"))
+		warn_of_earlier_trims(name, cuts, n);
 	if (cli_switch(cli, "dry-run"))
 		return print_cuts(cli, t, cuts, n, "would be deleted");
 	if ((code = confirm(cli, "delete records of", cli->args[0],
 			    cli_switch(cli, "purge") ? NULL : describe_undo(v, t))) ||
-	    (code = recheck_topics(cli, METADATA_BASIC, v, &name, 1)))
+	    (code = recheck_topics(cli, METADATA_BASIC, v, &name, 1)) ||
+	    (code = recheck_starts(cli, t, cuts, n)))
 		return code;
 	apply_cuts(cli, t, cuts, n);
 	code = print_cuts(cli, t, cuts, n, "deleted");

@@ -15,6 +15,7 @@
 #include "controller/cli/mirror/reverse_plan.h"
 #include "controller/cli/mirror/source_cluster.h"
 #include "controller/cli/mirror/switch_wait.h"
+#include "controller/cli/model/recheck.h"
 
 #include <stdio.h>
 
@@ -392,10 +393,22 @@ static int ask_operator(struct reversal *r, const char *what)
 		       r->plan.set_aside > 0 ? NULL : "weir mirror reverse at the other cluster");
 }
 
-/* The source takes writes until it is sealed, so more may be set aside than was shown. */
-static int carry_out(struct reversal *r)
+/* A topic that is skipped without a warning could stay writable in both clusters. */
+static int confirm_reversal(struct reversal *r)
 {
-	int64_t shown = r->plan.set_aside;
+	int n_skipped = reverse_plan_count(&r->plan, REVERSE_SKIP);
+	int code = ask_operator(r, "reverse mirror");
+
+	if (code || cli_switch(r->cli, "yes") || (code = refresh_plan(r)))
+		return code;
+	if (reverse_plan_count(&r->plan, REVERSE_SKIP) > n_skipped)
+		return recheck_refuse(r->cli, "a topic was deleted at the source");
+	return CLI_OK;
+}
+
+/* The source takes writes until it is sealed, so more may be set aside than was shown. */
+static int carry_out(struct reversal *r, int64_t shown)
+{
 	int code;
 
 	if ((code = set_ended(r, true)) || (code = refresh_plan(r)) || (code = seal_source(r)) ||
@@ -418,11 +431,14 @@ static int reverse_mirror(struct reversal *r)
 	if (reverse_plan_count(&r->plan, REVERSE_PROMOTE) +
 		    reverse_plan_count(&r->plan, REVERSE_REJOIN) >
 	    0) {
-		if ((code = check_reversal(r)) ||
-		    (is_dry && (code = mirror_state_require_reports(&r->here))) ||
-		    (!is_dry && (code = ask_operator(r, "reverse mirror"))))
+		int64_t shown;
+
+		if ((code = check_reversal(r)))
 			return code;
-		if (!is_dry && (code = carry_out(r)))
+		shown = r->plan.set_aside;
+		if ((code = is_dry ? mirror_state_require_reports(&r->here) : confirm_reversal(r)))
+			return code;
+		if (!is_dry && (code = carry_out(r, shown)))
 			return cli_fail(
 				r->cli, (enum cli_exit)code,
 				"the reversal is not over, and the source may be sealed: run this "
@@ -433,8 +449,11 @@ static int reverse_mirror(struct reversal *r)
 		puts("Nothing was changed.");
 	else if (out_is_for_people(r->cli))
 		printf("mirror %s reversed: clients write to this cluster, and the other one "
-		       "copies it\n",
-		       name);
+		       "copies it%s\n",
+		       name,
+		       reverse_plan_count(&r->plan, REVERSE_SKIP) > 0
+			       ? ", except the skipped topics"
+			       : "");
 	return CLI_OK;
 }
 

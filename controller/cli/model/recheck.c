@@ -1,9 +1,14 @@
 /* recheck.c - see recheck.h. */
 #include "controller/cli/model/recheck.h"
 
+#include "common/meta/remote_log.h"
 #include "controller/cli/base/out.h"
 
-#define AGAIN "; nothing was changed. Run the command again"
+int recheck_refuse(struct cli *cli, const char *change)
+{
+	return cli_fail(cli, CLI_UNSAFE,
+			"%s during the prompt; nothing was changed. Run the command again", change);
+}
 
 int recheck_topics(struct cli *cli, enum metadata_need need, const struct view *shown,
 		   const char *const *names, int n)
@@ -21,9 +26,9 @@ int recheck_topics(struct cli *cli, enum metadata_need need, const struct view *
 		const struct image_topic *is = image_topic_named(now.image, str_of(names[i]));
 
 		if (is && !(was && uuid_eq(was->id, is->id)))
-			code = cli_fail(cli, CLI_UNSAFE,
-					"a new topic %s was created during the prompt" AGAIN,
-					names[i]);
+			code = recheck_refuse(
+				cli,
+				arena_printf(&cli->mem, "a new topic %s was created", names[i]).at);
 	}
 	view_fini(&now);
 	return code;
@@ -50,10 +55,115 @@ int recheck_offsets(struct cli *cli, const struct view *shown, const struct grou
 
 		if (group_find_committed(g, p->topic, p->number) !=
 		    group_find_committed(&now, p->topic, p->number))
-			code = cli_fail(
-				cli, CLI_UNSAFE,
-				"the offset of group %s for %s-%d changed during the prompt" AGAIN,
-				text_of_user(cli, g->id), topics[i], p->number);
+			code = recheck_refuse(
+				cli,
+				arena_printf(&cli->mem, "the offset of group %s for %s-%d changed",
+					     text_of_user(cli, g->id), topics[i], p->number)
+					.at);
 	}
+	return code;
+}
+
+static bool has_topic(const struct config_loss *loss, struct str topic)
+{
+	for (int32_t i = 0; i < loss->n; i++)
+		if (str_eq(loss->v[i].topic, topic))
+			return true;
+	return false;
+}
+
+int recheck_config_loss(struct cli *cli, const Weir__AlterConfigsResource *changes,
+			const struct config_loss *shown)
+{
+	struct config_loss loss;
+	struct view now;
+	int code;
+
+	if (cli_switch(cli, "yes"))
+		return CLI_OK;
+	if ((code = view_load_for_change(cli, &now)))
+		return code;
+	config_loss_find(cli, &now, changes, &loss);
+	for (int32_t i = 0; !code && i < loss.n; i++)
+		if (!has_topic(shown, loss.v[i].topic))
+			code = recheck_refuse(
+				cli, arena_printf(&cli->mem,
+						  "topic %s, which would lose records too, changed",
+						  cli_z(cli, loss.v[i].topic))
+					     .at);
+	view_fini(&now);
+	return code;
+}
+
+/* Later trims extend an item.  Each partition counts once, so a follower's late copy does not. */
+static int64_t sum_ends(const struct trash_item *item)
+{
+	int64_t sum = 0, end = 0;
+
+	for (int32_t i = 0; i < item->n_copies; i++) {
+		const Weir__TrashEntry *e = item->copies[i].entry;
+
+		end = i64_max(end, e->end);
+		if (i + 1 == item->n_copies ||
+		    item->copies[i + 1].entry->partition != e->partition) {
+			sum += end;
+			end = 0;
+		}
+	}
+	return sum;
+}
+
+static bool has_same_item(const struct trash_list *list, const struct trash_item *shown)
+{
+	for (const struct trash_item *i = list->items; i < list->items + list->n_items; i++)
+		if (strcmp(i->id, shown->id) == 0)
+			return sum_ends(i) == sum_ends(shown);
+	return false;
+}
+
+int recheck_trash(struct cli *cli, const struct view *v, const char *topic,
+		  const struct trash_list *shown)
+{
+	struct trash_list now;
+	int code;
+
+	if (cli_switch(cli, "yes") || shown->n_items == 0)
+		return CLI_OK;
+	code = trash_collect(cli, v, topic, &now);
+	for (const struct trash_item *i = shown->items; !code && i < shown->items + shown->n_items;
+	     i++)
+		if (!has_same_item(&now, i))
+			code = recheck_refuse(cli,
+					      arena_printf(&cli->mem,
+							   "item %s of %s grew, or left the trash,",
+							   i->id, i->newest->topic)
+						      .at);
+	return code;
+}
+
+/* Grows when records of the topic are deleted in the object store. */
+static int64_t sum_remote_starts(const struct image *im, struct uuid topic_id)
+{
+	int64_t sum = 0;
+
+	REMOTE_LOGS_FOR (r, im, topic_id)
+		sum += r->deleted_ms > 0 ? r->end + 1 : r->start;
+	return sum;
+}
+
+int recheck_remote_trash(struct cli *cli, const struct view *shown, const char *name,
+			 struct uuid id)
+{
+	struct view now;
+	int code;
+
+	if (cli_switch(cli, "yes"))
+		return CLI_OK;
+	if ((code = view_load_for_change(cli, &now)))
+		return code;
+	if (sum_remote_starts(now.image, id) > sum_remote_starts(shown->image, id))
+		code = recheck_refuse(
+			cli, arena_printf(&cli->mem, "more records of %s were deleted", name).at);
+	view_fini(&now);
 	return code;
 }
