@@ -319,7 +319,7 @@ const struct cmd quorum_commands[] = {
 		     FLAG_YES } },
 	{ "quorum transfer-leader", "[ID]", 0, 1,
 	  "transfer the quorum's leadership to another controller",
-	  "Waits for the new leader, for 5 s or --timeout. Exit code 1 if another controller than\n"
+	  "Waits for the new leader, for 5 s or --timeout. Exit code 1 if a controller other than\n"
 	  "ID wins, 3 if none takes over.",
 	  "weir quorum transfer-leader 102", .json = "QuorumChangeList[controller:str result:str]",
 	  .run = cmd_quorum_transfer_leader, .flags = { FLAG_DRY_RUN } },
