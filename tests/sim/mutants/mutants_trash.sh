@@ -8,7 +8,7 @@ mutant a_start_empties_the_trash broker/log/format/logdir.c \
 	's/!may_have_manifest\(env, dir, names\.v\[i\]\)/(may_have_manifest(env, dir, names.v[i]) || true)/'
 by e2e/cli_deletes.py:a_terminal_is_asked
 mutant a_short_retention_is_set_without_asking controller/cli/cmd/cmd_configs.c \
-	's/return confirm\(cli, "delete records of", changes->name, NULL\);/return CLI_OK;/'
+	's/code = confirm\(cli, "delete records of", name, NULL\);/code = CLI_OK;/'
 by scene/the_power_fails_after_a_trim
 mutant a_follower_reports_a_start_that_is_not_durable broker/shard/partition/durable_start.c \
 	's/d->offset = i64_min\(d->offset, start\)/d->offset = start/'

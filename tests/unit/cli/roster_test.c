@@ -11,7 +11,9 @@ static int32_t plan_change(const char *letters)
 	Weir__HostRecord hosts[HOSTS_MAX], *host_list[HOSTS_MAX];
 	Weir__QuorumMember members[HOSTS_MAX], *member_list[HOSTS_MAX];
 	Weir__Hosts all = { .n_hosts = strlen(letters), .hosts = host_list };
-	Weir__Quorum quorum = { .leader = 1, .n_members = all.n_hosts, .members = member_list };
+	Weir__Quorum quorum = {
+		.leader = 1, .answered_by = 1, .n_members = all.n_hosts, .members = member_list
+	};
 	struct voter_change change;
 
 	for (int32_t i = 0; i < (int32_t)all.n_hosts; i++) {
