@@ -242,7 +242,7 @@ static int send_change(struct cli *cli, const Weir__Request *request, const char
 	const Weir__Quorum *before;
 	int code;
 
-	if (request->body_case != WEIR__REQUEST__BODY_TRANSFER_LEADER)
+	if (request->body_case != WEIR__REQUEST__BODY_TRANSFER_LEADER || cli_switch(cli, "no-wait"))
 		return link_call(cli, request, what, response);
 	if ((code = quorum_load(cli, &before)) ||
 	    (code = link_call(cli, request, what, response)) || (*response)->status->message)
