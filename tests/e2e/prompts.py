@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """prompts.py - a confirmation does not apply to a state that arose while the prompt was waiting."""
 import os
+import socket
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
@@ -50,6 +52,15 @@ def a_new_topic_of_the_same_name_is_left_alone():
             expect_refusal(c, line, reply, lambda: recreate_topic(c), "a new topic t")
             expect_eq(values(c, "t"), [b"a", b"b", b"c"], f"records after `{line}`")
         expect_eq(confirm(c, "topics delete t", "t", lambda: c.create("other", rf=1))[0], 0, "exit code after an unrelated change")
+
+
+@test
+def a_deletion_without_a_terminal_is_refused_without_a_cluster():
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        done = subprocess.run([WEIR, "topics", "delete", "t", "--if-exists", "-b", f"127.0.0.1:{closed.getsockname()[1]}"],
+                              stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60)
+    expect(done.returncode == UNSAFE and "--yes" in done.stderr, str(done))
 
 
 @test

@@ -13,6 +13,7 @@
 #include "controller/cli/model/recheck.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 #define ASSIGNMENTS_MAX CLI_GIVEN_MAX
 
@@ -175,6 +176,8 @@ static int confirm_all(struct cli *cli)
 
 	if (cli_switch(cli, "yes"))
 		return CLI_OK;
+	if (cli_switch(cli, "if-exists") && !isatty(STDIN_FILENO)) /* refused, whatever exists */
+		return confirm(cli, "delete topic", cli->args[0], undo);
 	if ((code = view_load_for_change(cli, &v)))
 		return code;
 	if (!cli_switch(cli, "if-exists"))
