@@ -94,6 +94,35 @@ def verification_names_the_damaged_generations():
 
 
 @test
+def no_run_deletes_the_last_intact_generation():
+    def damage_last_byte(log):
+        log.write_bytes(log.read_bytes()[:-1] + b"?")
+
+    def run(*flags, code=0, says=""):
+        produce(c, "t", data=b"x\n")
+        done = c.weir("backup", "create", place, *flags, check=False)
+        expect(done.returncode == code and says in done.stderr, f"{place} {flags}: exit code {done.returncode}: {done.stderr}")
+        return [row["generation"] for row in c.json("backup", "list", place)["items"]]
+    with Cluster(**SMALL) as c:
+        c.create("t", rf=1)
+        for scheme, name in ("", "plain"), ("file://", "bucket"):
+            top = Path(c.dir, name)
+            top.mkdir()
+            place = f"{scheme}{top}"
+            for first, flags in (1, ()), (7, ("--full",)):
+                run("--keep", "2")
+                run(*flags)
+                damage_last_byte(max(top.glob("data/**/*.log"), key=lambda log: log.stat().st_mtime_ns))
+                for last in 2, 3:
+                    expect_eq(run(code=4, says="--full"), list(range(first, first + last + 1)), f"{name} {flags}: generations")
+                c.weir("backup", "restore", place, "t", "--as", f"{name}{first}", "--generation", str(first))
+                c.weir("topics", "delete", f"{name}{first}", "--yes")
+                expect_eq(run("--full", says=f"generation {first + 3} cannot be restored"), [first + 3, first + 4], "generations after --full")
+                expect_eq(run(), [first + 4, first + 5], "generations after the next run")
+                c.weir("backup", "verify", place, "--all")
+
+
+@test
 def a_restore_to_a_time_names_the_generation_with_deleted_records():
     with Cluster(**SMALL) as c:
         c.create("t", rf=1)

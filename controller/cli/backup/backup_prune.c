@@ -125,23 +125,80 @@ static int delete_generations(struct backup_dir *d, const struct prune_plan *pla
 	return code;
 }
 
-void backup_prune_after_run(struct backup_dir *d, const Weir__BackupManifest *newest,
-			    const struct backup_policy *policy)
+/* Verifies the bytes that a kept generation has added since `deleted`.  If they are intact, it can
+ * be restored whenever `deleted` can.  Returns NULL, or the damage. */
+static const char *find_added_damage(struct backup_dir *d, const Weir__BackupManifest *newest,
+				     int64_t deleted, int64_t kept)
 {
+	Weir__BackupManifest *base = NULL, *successor = NULL;
+	const char *damage = backup_dir_read_manifest(d, deleted, &base);
+
+	if (!damage && kept < newest->generation)
+		damage = backup_dir_read_manifest(d, kept, &successor);
+	return damage ? damage : backup_find_damage(d, successor ? successor : newest, base);
+}
+
+/* Each range of deleted generations needs an intact successor.  The next one that stays costs the
+ * least to verify, and the newest is the way out after a run with --full. */
+static const char *verify_successors(struct backup_dir *d, const Weir__BackupManifest *newest,
+				     const struct prune_plan *plan)
+{
+	int64_t deleted = 0; /* the oldest of the range, which shares the least */
+
+	for (const struct backup_generation *g = plan->v; g < plan->v + plan->n; g++) {
+		struct arena_mark mark = arena_mark(&d->cli->mem);
+		const char *damage;
+
+		if (!g->rules && !deleted)
+			deleted = g->number;
+		if (!g->rules || g->is_partial || !deleted)
+			continue;
+		if ((damage = find_added_damage(d, newest, deleted, g->number))) {
+			const char *in_newest =
+				g->number == newest->generation
+					? damage
+					: find_added_damage(d, newest, deleted, newest->generation);
+
+			if (in_newest)
+				return in_newest;
+			fprintf(stderr, "warning: generation %lld cannot be restored in full: %s\n",
+				(long long)g->number, text_of_user(d->cli, damage));
+		}
+		arena_release(&d->cli->mem, mark);
+		deleted = 0;
+	}
+	return NULL;
+}
+
+int backup_prune_after_run(struct backup_dir *d, const Weir__BackupManifest *newest,
+			   const struct backup_policy *policy)
+{
+	const char *problem, *damage = NULL;
 	struct prune_plan plan;
-	const char *problem;
 
 	if (!backup_retention_has_rules(policy)) {
 		if (d->n_earlier > 0 && out_is_for_people(d->cli))
 			printf("all %d generations are kept; --keep sets a limit\n",
 			       d->n_earlier + 1);
-	} else if ((problem = plan_pruning(d, newest, policy, &plan))) {
-		fprintf(stderr, "warning: no generation is deleted: %s\n",
-			backup_dir_check_store(d) ? "the store failed"
-						  : text_of_user(d->cli, problem));
-	} else if (delete_generations(d, &plan, policy)) {
-		fputs("warning: the backup is complete, but old generations remain\n", stderr);
+		return CLI_OK;
 	}
+	fflush(stdout);
+	if (!(problem = plan_pruning(d, newest, policy, &plan)))
+		problem = damage = verify_successors(d, newest, &plan);
+	if (problem && backup_dir_check_store(d))
+		fputs("warning: no generation is deleted: the store failed\n", stderr);
+	else if (damage)
+		return cli_fail(
+			d->cli, CLI_PARTLY,
+			"%s. Generation %lld needs that file, so no earlier one is deleted; "
+			"run: weir backup create %s --full",
+			damage, (long long)newest->generation, d->path);
+	else if (problem)
+		fprintf(stderr, "warning: no generation is deleted: %s\n",
+			text_of_user(d->cli, problem));
+	else if (delete_generations(d, &plan, policy))
+		fputs("warning: the backup is complete, but old generations remain\n", stderr);
+	return CLI_OK;
 }
 
 /* ---- the command ----------------------------------------------------------------------------- */
@@ -197,7 +254,7 @@ static int prune_directory(struct backup_dir *d, bool is_dry)
 	    (code = backup_prune_read_policy(cli, newest, &policy)))
 		return code;
 	problem = plan_pruning(d, newest, &policy, &plan);
-	if (!problem && !is_dry && has_deletions(&plan) && !backup_verify_generation(d, newest))
+	if (!problem && !is_dry && has_deletions(&plan) && backup_find_damage(d, newest, NULL))
 		problem = "the newest generation is damaged, so earlier ones may be needed; see "
 			  "weir backup verify --all";
 	if ((code = backup_dir_check_store(d)))

@@ -2,5 +2,7 @@
 #pragma once
 #include "controller/cli/backup/backup_dir.h"
 
-/* Reads all files of the generation.  True: they are intact. */
-bool backup_verify_generation(const struct backup_dir *, const Weir__BackupManifest *);
+/* Reads the bytes of generation `m` that the earlier generation `base` does not share, or all of
+ * them if `base` is NULL.  Returns NULL, or the first damaged file and its problem, in cli->mem. */
+const char *backup_find_damage(const struct backup_dir *, const Weir__BackupManifest *m,
+			       const Weir__BackupManifest *base);

@@ -347,7 +347,7 @@ int cmd_backup_create(struct cli *cli)
 	if (!code && !(code = plan_generation(&r))) {
 		backup_dir_remove_unused(&r.dir); /* the files of a run that was killed */
 		if (!(code = write_generation(&r)))
-			backup_prune_after_run(&r.dir, &r.next, &r.policy);
+			code = backup_prune_after_run(&r.dir, &r.next, &r.policy);
 		backup_dir_remove_unused(&r.dir);
 	}
 	backup_dir_close(&r.dir);

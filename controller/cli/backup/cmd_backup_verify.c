@@ -85,6 +85,33 @@ static void verify_file(struct verify_run *r, struct checked_generation *g, cons
 	g->records += r->records;
 }
 
+/* Later scans of the file begin behind these bytes, as if they had been verified. */
+static void skip_file(struct verify_run *r, struct checked_generation *g, const char *path,
+		      const Weir__BackupFile *f)
+{
+	(void)g;
+	get_file(r, path)->intact = (struct backup_cursor){ f->bytes, f->end_offset, f->crc };
+}
+
+static void visit_files(struct verify_run *r, struct checked_generation *g,
+			const Weir__BackupManifest *m,
+			void (*visit)(struct verify_run *, struct checked_generation *,
+				      const char *path, const Weir__BackupFile *))
+{
+	char path[BACKUP_PATH_BYTES];
+
+	for (size_t i = 0; i < m->n_topics; i++) {
+		const Weir__BackupTopic *t = m->topics[i];
+
+		for (size_t k = 0; k < t->n_partitions; k++)
+			for (size_t f = 0; f < t->partitions[k]->n_files; f++) {
+				backup_file_path(&r->dir, t->name, (int32_t)k,
+						 t->partitions[k]->files[f], path);
+				visit(r, g, path, t->partitions[k]->files[f]);
+			}
+	}
+}
+
 static struct checked_generation *add_generation(struct verify_run *r, int64_t number)
 {
 	struct checked_generation *g = arena_must(&r->mem, sizeof(*g));
@@ -98,23 +125,13 @@ static struct checked_generation *verify_generation(struct verify_run *r,
 						    const Weir__BackupManifest *m)
 {
 	struct checked_generation *g = add_generation(r, m->generation);
-	char path[BACKUP_PATH_BYTES];
 
 	g->time_ms = m->time_ms;
 	g->cluster_id = arena_printf(&r->mem, "%s", m->cluster_id).at;
 	g->topics = (int64_t)m->n_topics;
 	g->bytes = backup_manifest_bytes(m);
 	r->scan.progress.total += g->bytes;
-	for (size_t i = 0; i < m->n_topics; i++) {
-		const Weir__BackupTopic *t = m->topics[i];
-
-		for (size_t k = 0; k < t->n_partitions; k++)
-			for (size_t f = 0; f < t->partitions[k]->n_files; f++) {
-				backup_file_path(&r->dir, t->name, (int32_t)k,
-						 t->partitions[k]->files[f], path);
-				verify_file(r, g, path, t->partitions[k]->files[f]);
-			}
-	}
+	visit_files(r, g, m, verify_file);
 	return g;
 }
 
@@ -232,18 +249,25 @@ static void end_run(struct verify_run *r)
 	arena_fini(&r->mem);
 }
 
-bool backup_verify_generation(const struct backup_dir *d, const Weir__BackupManifest *m)
+const char *backup_find_damage(const struct backup_dir *d, const Weir__BackupManifest *m,
+			       const Weir__BackupManifest *base)
 {
+	const char *damage = NULL;
 	struct verify_run r;
-	bool is_intact;
 
 	begin_run(&r, d->cli);
 	r.dir = *d;
+	if (base)
+		visit_files(&r, NULL, base, skip_file);
 	backup_progress_begin(&r.scan.progress, d->cli, "verified");
-	is_intact = !verify_generation(&r, m)->is_damaged;
+	verify_generation(&r, m);
 	backup_progress_end(&r.scan.progress);
+	if (r.n_damaged > 0)
+		damage = arena_printf(&d->cli->mem, "%s: %s", r.damaged[0]->path,
+				      r.damaged[0]->problem)
+				 .at;
 	end_run(&r);
-	return is_intact;
+	return damage;
 }
 
 int cmd_backup_verify(struct cli *cli)
