@@ -259,6 +259,24 @@ static int confirm_import(struct cli *cli, const struct imports *all)
 	return confirm(cli, what, all->v[0].group.id, NULL);
 }
 
+static int recheck_import(struct cli *cli, const struct view *shown, const struct imports *all)
+{
+	const char **topics;
+	int n = 0, code;
+
+	for (int i = 0; i < all->n; i++)
+		n += all->v[i].plan.n;
+	topics = arena_must(&cli->mem, (size_t)n * sizeof(*topics) + 1);
+	n = 0;
+	for (int i = 0; i < all->n; i++)
+		for (int k = 0; k < all->v[i].plan.n; k++)
+			topics[n++] = cli_z(cli, all->v[i].plan.v[k].at.topic->name);
+	code = recheck_topics(cli, METADATA_BASIC, shown, topics, n);
+	for (int i = 0; !code && i < all->n; i++)
+		code = recheck_commits(cli, shown, &all->v[i].group, &all->v[i].plan);
+	return code;
+}
+
 int cmd_groups_import(struct cli *cli)
 {
 	struct imports all = { 0 };
@@ -272,8 +290,7 @@ int cmd_groups_import(struct cli *cli)
 	if (!code && cli_switch(cli, "dry-run")) {
 		code = print(cli, &all, "would be set");
 	} else if (!code && !(code = confirm_import(cli, &all))) {
-		for (int i = 0; !code && i < all.n; i++)
-			code = recheck_offsets(cli, &v, &all.v[i].group, &all.v[i].plan);
+		code = recheck_import(cli, &v, &all);
 		for (int i = 0; !code && i < all.n; i++)
 			code = offset_plan_commit(cli, &all.v[i].group, &all.v[i].plan);
 		if (!code)

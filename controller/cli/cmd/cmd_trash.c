@@ -186,11 +186,6 @@ static void report_remnants(struct cli *cli, const struct view *v, const struct 
 		trash_report_remnants(cli, v, item->newest->topic, item->topic_id, item->kind, -1);
 }
 
-struct remote_topic {
-	const char *name;
-	struct uuid id;
-};
-
 static bool is_named(const struct cli *cli, const struct view *v, const struct trash_list *list,
 		     struct remote_topic t)
 {
@@ -279,8 +274,7 @@ static int purge_items(struct cli *cli, const struct view *v, struct trash_list 
 		code = confirm(cli, "purge the trash of", cli->n_args > 0 ? cli->args[0] : "all",
 			       NULL);
 		code = code ? code : recheck_trash(cli, v, get_named_topic(cli), list);
-		for (int32_t i = 0; !code && i < n_remote; i++)
-			code = recheck_remote_trash(cli, v, remote[i].name, remote[i].id);
+		code = code ? code : recheck_remote_trash(cli, v, remote, n_remote);
 		for (int32_t i = 0; !code && i < list->n_items; i++)
 			code = trash_purge_item(cli, v, &list->items[i], -1);
 		for (int32_t i = 0; !code && i < list->n_items; i++)

@@ -38,15 +38,22 @@ int recheck_offsets(struct cli *cli, const struct view *shown, const struct grou
 		    const struct offset_plan *plan)
 {
 	const char **topics = arena_must(&cli->mem, (size_t)plan->n * sizeof(*topics) + 1);
+	int code;
+
+	for (int i = 0; i < plan->n; i++)
+		topics[i] = cli_z(cli, plan->v[i].at.topic->name);
+	code = recheck_topics(cli, METADATA_BASIC, shown, topics, plan->n);
+	return code ? code : recheck_commits(cli, shown, g, plan);
+}
+
+int recheck_commits(struct cli *cli, const struct view *shown, const struct group_look *g,
+		    const struct offset_plan *plan)
+{
 	struct group_look now;
 	int code;
 
 	if (cli_switch(cli, "yes"))
 		return CLI_OK;
-	for (int i = 0; i < plan->n; i++)
-		topics[i] = cli_z(cli, plan->v[i].at.topic->name);
-	if ((code = recheck_topics(cli, METADATA_BASIC, shown, topics, plan->n)))
-		return code;
 	/* In the same way as before: the lag has a share group's newer start offsets. */
 	code = g->lag ? group_look(cli, shown, g->id, true, &now)
 		      : group_load_offsets(cli, shown, g->id, true, &now);
@@ -58,7 +65,8 @@ int recheck_offsets(struct cli *cli, const struct view *shown, const struct grou
 			code = recheck_refuse(
 				cli,
 				arena_printf(&cli->mem, "the offset of group %s for %s-%d changed",
-					     text_of_user(cli, g->id), topics[i], p->number)
+					     text_of_user(cli, g->id), cli_z(cli, p->topic->name),
+					     p->number)
 					.at);
 	}
 	return code;
@@ -151,19 +159,22 @@ static int64_t sum_remote_starts(const struct image *im, struct uuid topic_id)
 	return sum;
 }
 
-int recheck_remote_trash(struct cli *cli, const struct view *shown, const char *name,
-			 struct uuid id)
+int recheck_remote_trash(struct cli *cli, const struct view *shown, const struct remote_topic *v,
+			 int32_t n)
 {
 	struct view now;
 	int code;
 
-	if (cli_switch(cli, "yes"))
+	if (cli_switch(cli, "yes") || n == 0)
 		return CLI_OK;
 	if ((code = view_load_for_change(cli, &now)))
 		return code;
-	if (sum_remote_starts(now.image, id) > sum_remote_starts(shown->image, id))
-		code = recheck_refuse(
-			cli, arena_printf(&cli->mem, "more records of %s were deleted", name).at);
+	for (const struct remote_topic *t = v; !code && t < v + n; t++)
+		if (sum_remote_starts(now.image, t->id) > sum_remote_starts(shown->image, t->id))
+			code = recheck_refuse(
+				cli,
+				arena_printf(&cli->mem, "more records of %s were deleted", t->name)
+					.at);
 	view_fini(&now);
 	return code;
 }

@@ -13,15 +13,23 @@ must_check int recheck_topics(struct cli *, enum metadata_need, const struct vie
 /* The plan's topics must be the same, and so must the group's offsets for its partitions. */
 must_check int recheck_offsets(struct cli *, const struct view *shown, const struct group_look *,
 			       const struct offset_plan *);
+/* The second half of that, for a caller that checks the topics of many plans at once. */
+must_check int recheck_commits(struct cli *, const struct view *shown, const struct group_look *,
+			       const struct offset_plan *);
 /* No further topic may lose records. */
 must_check int recheck_config_loss(struct cli *, const Weir__AlterConfigsResource *,
 				   const struct config_loss *shown);
 /* Each item must still be there, with the same records.  `topic` is as for trash_collect. */
 must_check int recheck_trash(struct cli *, const struct view *, const char *topic,
 			     const struct trash_list *shown);
-/* No further records of the topic may be deleted in the object store, where all are purged. */
-must_check int recheck_remote_trash(struct cli *, const struct view *shown, const char *name,
-				    struct uuid id);
+
+struct remote_topic {
+	const char *name;
+	struct uuid id;
+};
+/* No further records of the topics may be deleted in the object store, where all are purged. */
+must_check int recheck_remote_trash(struct cli *, const struct view *shown,
+				    const struct remote_topic *, int32_t n);
 
 /* For a command's own check: prints that `change` happened, and returns CLI_UNSAFE. */
 int recheck_refuse(struct cli *, const char *change);
