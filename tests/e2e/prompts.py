@@ -4,11 +4,12 @@ import os
 import socket
 import subprocess
 import sys
+import tempfile
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import mirror
 from lib.clients import producer, send_ok, values
-from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, free_base_port, main, test, wait_for
 from lib.terminal import run_on_terminal
 from lib.tier import Tiered, write_records
 
@@ -47,11 +48,34 @@ def read_offsets(c):
 def a_new_topic_of_the_same_name_is_left_alone():
     with Cluster(1, conf=SMALL_LOGS) as c:
         expect_refusal(c, "topics delete t --if-exists", "t", lambda: recreate_topic(c), "a new topic t")
+        with open(f"{c.dir}/offsets.csv", "w") as f:
+            f.write("g,t,0,0\n")
         for line, reply in (("topics delete t --purge", "t"), ("configs set topics/t retention.ms=1", "t"),
-                            ("topics trim t --before latest", "t"), ("groups reset-offsets g t --to latest", "g")):
+                            ("topics trim t --before latest", "t"), ("groups reset-offsets g t --to latest", "g"),
+                            ("groups import {dir}/offsets.csv", "g")):
             expect_refusal(c, line, reply, lambda: recreate_topic(c), "a new topic t")
             expect_eq(values(c, "t"), [b"a", b"b", b"c"], f"records after `{line}`")
         expect_eq(confirm(c, "topics delete t", "t", lambda: c.create("other", rf=1))[0], 0, "exit code after an unrelated change")
+
+
+@test
+def a_new_local_cluster_of_the_same_name_is_left_alone():
+    with tempfile.TemporaryDirectory() as top:
+        def run(*args):
+            return subprocess.run([WEIR, "local", *args, "--dir", f"{top}/c"], capture_output=True, timeout=60 * PATIENCE).returncode
+
+        def recreate():
+            run("purge", "--yes")
+            expect_eq(run("up", "-n", "1", "--base-port", str(free_base_port())), 0, "exit code of local up")
+        try:
+            recreate()
+            purge = [WEIR, "local", "purge", "--dir", f"{top}/c"]
+            code, output = run_on_terminal(purge, "c", recreate)
+            expect(code == UNSAFE and "a new cluster" in output, f"exit code {code}: {output}")
+            expect_eq(run("status"), 0, "exit code of local status")
+            expect_eq(run_on_terminal(purge, "c")[0], 0, "exit code without a change")
+        finally:
+            run("purge", "--yes")
 
 
 @test
@@ -117,6 +141,31 @@ def a_reversal_skips_only_the_topics_that_it_showed():
         mirror.wait_caught_up(west, east, "t")
         mirror.failover(west)
         expect_refusal(west, "mirror reverse m", "m", lambda: recreate_topic(east), "deleted at the source")
+
+
+@test
+def a_failover_spares_a_topic_that_has_become_a_copy():
+    with mirror.pair() as (east, west):
+        recreate_topic(east)
+        mirror.create(west, east)
+        writer = producer(east, transactional_id="w", transaction_timeout_ms=600000)
+        writer.init_transactions(120)
+        writer.begin_transaction()
+        send_ok(writer, "t", b"x")
+        mirror.wait_caught_up(west, east, "t")
+
+        def add_topic():
+            east.weir("topics", "create", "later", "-p", "1")
+            mirror.wait_caught_up(west, east, "later")
+
+        def finish_reversal():
+            writer.commit_transaction(120)
+            west.weir("mirror", "reverse", "m", "--yes")
+        expect_refusal(west, "mirror failover m", "m", add_topic, "later became a copy")
+        expect_eq(west.weir("mirror", "reverse", "m", "--yes", "--wait", "1ms", check=False).returncode, UNSAFE, "half a reversal")
+        expect_refusal(east, "mirror failover m", "m", finish_reversal, "became a copy")
+        expect_eq([t["topic"] for t in east.json("topics", "list")["items"] if t["read_only"]], ["later", "t"], "the read-only topics")
+        expect_eq(confirm(east, "mirror failover m", "m")[0], 0, "exit code without a change")
 
 
 @test

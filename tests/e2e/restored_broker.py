@@ -10,7 +10,8 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import shape
 from lib.clients import producer, read_all, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, is_alive, main, test, wait_for
+from lib.cluster import WEIR, Cluster, expect, expect_eq, is_alive, main, test, wait_for
+from lib.terminal import run_on_terminal
 
 CHECKPOINT_OFTEN = {"replica.high.watermark.checkpoint.interval.ms": 100}
 
@@ -140,7 +141,10 @@ def two_logs_with_acknowledged_records_wait_for_the_operator():
             expect("has committed 2 records" in c.weir("events").stdout, "events has the counts")
             expect_eq(c.weir("partitions", "resolve", "--keep", "both", check=False).returncode, 2, "a wrong side")
             expect_eq(c.weir("partitions", "resolve", "--keep", keep, check=False).returncode, 6, "without --yes")
-            c.weir("partitions", "resolve", "t-0", "--keep", keep, "--yes")
+            other = "leader" if keep == "follower" else "follower"
+            code, output = run_on_terminal([WEIR, "partitions", "resolve", "--keep", other, "-b", c.nodes[1]["address"]], other,
+                                           lambda c=c, keep=keep: c.weir("partitions", "resolve", "t-0", "--keep", keep, "--yes"))
+            expect(code == 6 and "in conflict" in output and "t-0 changed" in output, f"a stale prompt: {code}, {output}")
             expect_everywhere(c, want)
             expect_eq(c.json("partitions", "resolve")["items"], [], "conflicts afterwards")
 

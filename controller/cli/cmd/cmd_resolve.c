@@ -6,6 +6,9 @@
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/view.h"
+#include "controller/cli/model/recheck.h"
+
+#include <stdio.h>
 
 static const struct out_column columns[] = {
 	{ "TOPIC", "topic", OUT_LEFT },    { "P", "partition", OUT_RIGHT },
@@ -91,6 +94,35 @@ static int print_conflicts(struct cli *cli, const struct view *v, const Weir__El
 	return n_failed == 0 ? CLI_OK : n_failed < m->n_partitions ? CLI_PARTLY : CLI_FAILED;
 }
 
+/* After an election, the broker to keep may have the other one of the two logs. */
+static int recheck_conflicts(struct cli *cli, const struct view *shown, const Weir__ElectLeaders *m)
+{
+	struct view now;
+	int code;
+
+	if (cli_switch(cli, "yes"))
+		return CLI_OK;
+	if ((code = view_load_for_change(cli, &now)))
+		return code;
+	for (size_t i = 0; !code && i < m->n_partitions; i++) {
+		const Weir__ElectPartition *one = m->partitions[i];
+		const struct image_topic *t = image_topic_named(shown->image, str_of(one->topic));
+		const struct image_topic *same = image_topic_by_id(now.image, t->id);
+		const struct image_partition *was = image_partition(t, one->partition);
+		const struct image_partition *is =
+			same ? image_partition(same, one->partition) : NULL;
+
+		if (!is || !is->has_conflict || is->conflict != was->conflict ||
+		    is->leader_epoch != was->leader_epoch)
+			code = recheck_refuse(cli, arena_printf(&cli->mem,
+								"the conflict of %s-%d changed",
+								one->topic, one->partition)
+							   .at);
+	}
+	view_fini(&now);
+	return code;
+}
+
 static int resolve_conflicts(struct cli *cli, const struct view *v, const char *keep)
 {
 	Weir__ElectLeaders elect = WEIR__ELECT_LEADERS__INIT;
@@ -108,8 +140,13 @@ static int resolve_conflicts(struct cli *cli, const struct view *v, const char *
 		       "in %zu partition(s), truncate acknowledged records and keep the log of the",
 		       elect.n_partitions)
 		       .at;
+	if (confirm_is_interactive(cli) && out_is_for_people(cli)) {
+		print_conflicts(cli, v, &elect, NULL);
+		fflush(stdout);
+	}
 	if ((code = confirm(cli, what, keep,
-			    "while the other records are in the trash, weir trash restore")))
+			    "while the other records are in the trash, weir trash restore")) ||
+	    (code = recheck_conflicts(cli, v, &elect)))
 		return code;
 	elect.type = 1;
 	elect.has_any_loss = elect.any_loss = elect.has_timeout_ms = true;

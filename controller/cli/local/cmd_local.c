@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
+#include "controller/cli/model/recheck.h"
 #include "controller/cli/local/local.h"
 #include "controller/cli/local/local_console.h"
 #include "controller/cli/local/local_secure.h"
@@ -325,6 +326,17 @@ static int cmd_local_down(struct cli *cli)
 	return CLI_OK;
 }
 
+static int confirm_purge(struct local *l)
+{
+	int64_t shown_ns = l->marker_ns;
+	int code = confirm(l->cli, "delete the local cluster and all its data,", l->name, NULL);
+
+	if (code || (code = local_open_any(l)))
+		return code;
+	return l->marker_ns == shown_ns ? CLI_OK
+					: recheck_refuse(l->cli, "a new cluster was created");
+}
+
 static int cmd_local_purge(struct cli *cli)
 {
 	int64_t began_ms = cli_now_ms();
@@ -333,8 +345,7 @@ static int cmd_local_purge(struct cli *cli)
 	int code;
 
 	local_init(&l, cli);
-	if ((code = local_open_any(&l)) ||
-	    (code = confirm(cli, "delete the local cluster and all its data,", l.name, NULL)))
+	if ((code = local_open_any(&l)) || (code = confirm_purge(&l)))
 		return code;
 	stop_all(&l, SIGKILL, pids);
 	if ((code = local_remove(&l, false)))

@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LIST_BYTES 2048
@@ -72,6 +73,7 @@ static bool read_number(struct cli *cli, struct str text, const char *key, int32
 static int read_marker(struct local *l, const char *path)
 {
 	struct str text;
+	struct stat st;
 	enum err e = file_read_text(l->cli, path, &text);
 
 	if (e == ERR_NOT_FOUND)
@@ -93,6 +95,8 @@ static int read_marker(struct local *l, const char *path)
 			path, LOCAL_NODES_MAX);
 	l->is_secure = str_eq(properties_get(l->cli, text, "secure"), STR("true"));
 	l->is_tiered = str_eq(properties_get(l->cli, text, "tiered"), STR("true"));
+	if (stat(path, &st) == 0)
+		l->marker_ns = st.st_mtim.tv_sec * INT64_C(1000000000) + st.st_mtim.tv_nsec;
 	local_layout(l);
 	return CLI_OK;
 }

@@ -42,6 +42,7 @@ struct local {
 	bool has_console; /* local_console.h; set by local_init */
 	bool is_secure; /* local_secure.h */
 	bool is_tiered;
+	int64_t marker_ns; /* when cluster.properties was written; set by local_open */
 	struct local_node nodes[LOCAL_NODES_MAX]; /* controllers, then brokers */
 	int n_nodes;
 	/* Runs in the child just before a node's program is executed; or NULL. */

@@ -7,6 +7,7 @@
 #include "controller/cli/mirror/source_activity.h"
 #include "controller/cli/mirror/switch_coverage.h"
 #include "controller/cli/mirror/switch_wait.h"
+#include "controller/cli/model/recheck.h"
 
 #include <stdio.h>
 
@@ -174,6 +175,36 @@ static int show_dry_run(struct switch_run *s)
 			"the source could not be checked: %s", s->activity.problem);
 }
 
+static bool was_shown(const struct mirror_state *shown, const struct mirrored_topic *t)
+{
+	const struct image_topic *was = image_topic_by_id(shown->view.image, t->image->id);
+
+	return was && mirror_topic_is_read_only(was) &&
+	       (was->mirror->state == TOPIC_STATE(SEALED)) == (t->state == TOPIC_STATE(SEALED));
+}
+
+/* A topic that has become a copy during the prompt would be writable in both clusters. */
+static int confirm_failover(const struct switch_run *s, const char *what)
+{
+	struct mirror_state now;
+	int code = confirm(s->cli, what, s->m.name, NULL);
+
+	if (code || cli_switch(s->cli, "yes"))
+		return code;
+	code = mirror_state_load(s->cli, &now);
+	for (int i = 0; !code && i < now.n_topics; i++)
+		if (!mirrored_topic_is_switched(&now.topics[i]) &&
+		    !was_shown(&s->m, &now.topics[i]))
+			code = recheck_refuse(
+				s->cli,
+				arena_printf(&s->cli->mem, "topic %s became %s", now.topics[i].name,
+					     now.topics[i].state == TOPIC_STATE(SEALED) ? "sealed"
+											: "a copy")
+					.at);
+	mirror_state_free(&now);
+	return code;
+}
+
 /* A promotion loses nothing, so scripts need no --yes for it. */
 static int ask_operator(struct switch_run *s)
 {
@@ -186,8 +217,8 @@ static int ask_operator(struct switch_run *s)
 		return CLI_OK;
 	if (out_is_for_people(s->cli))
 		print_report(s);
-	return confirm(s->cli, s->is_failover ? "fail over mirror" : "promote mirror", s->m.name,
-		       NULL);
+	return s->is_failover ? confirm_failover(s, "fail over mirror")
+			      : confirm(s->cli, "promote mirror", s->m.name, NULL);
 }
 
 static int judge_outcome(const struct switch_run *s)
@@ -292,7 +323,7 @@ static int lift_seals(struct switch_run *s)
 		"them, both will take writes. While it is reachable, run there instead: weir "
 		"mirror reverse %s --undo\n",
 		s->m.name);
-	if (!s->is_dry && ((code = confirm(s->cli, "lift the seal of mirror", s->m.name, NULL)) ||
+	if (!s->is_dry && ((code = confirm_failover(s, "lift the seal of mirror")) ||
 			   (code = mirror_send_orders(s->cli, orders, "fail over"))))
 		return code;
 	s->is_failover = false;
