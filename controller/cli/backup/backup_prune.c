@@ -16,6 +16,8 @@ static const struct {
 	[KEEP_MONTHLY] = { "keep-monthly", "monthly" },
 };
 
+#define KEEP_FALLBACK (1u << KEEP_RULES) /* in `rules`: its successor is damaged */
+
 struct prune_plan {
 	struct backup_generation *v;
 	int n;
@@ -76,9 +78,7 @@ static const char *find_missing_file(struct backup_dir *d, const Weir__BackupMan
 			if (!backup_dir_has_files(d, m->topics[i]->name, (int32_t)k,
 						  m->topics[i]->partitions[k]))
 				return arena_printf(&d->cli->mem,
-						    "the newest generation lacks records of "
-						    "%s-%zu; back that "
-						    "topic up again",
+						    "the newest generation lacks records of %s-%zu",
 						    m->topics[i]->name, k)
 					.at;
 	return NULL;
@@ -108,7 +108,7 @@ static const char *plan_pruning(struct backup_dir *d, const Weir__BackupManifest
 	plan->v[plan->n++] = (struct backup_generation){ newest->generation, newest->time_ms,
 							 newest->is_partial, 0 };
 	backup_retention_select(policy, plan->v, plan->n);
-	return find_missing_file(d, newest);
+	return NULL;
 }
 
 /* Each deletion is printed at once, so that an interrupted run has reported it too. */
@@ -125,78 +125,93 @@ static int delete_generations(struct backup_dir *d, const struct prune_plan *pla
 	return code;
 }
 
-/* Verifies the bytes that a kept generation has added since `deleted`.  If they are intact, it can
- * be restored whenever `deleted` can.  Returns NULL, or the damage. */
+/* Verifies the bytes that generation `later` has added since `earlier`.  If they are intact, it can
+ * be restored whenever `earlier` can.  Returns NULL, or the damage. */
 static const char *find_added_damage(struct backup_dir *d, const Weir__BackupManifest *newest,
-				     int64_t deleted, int64_t kept)
+				     int64_t earlier, int64_t later)
 {
 	Weir__BackupManifest *base = NULL, *successor = NULL;
-	const char *damage = backup_dir_read_manifest(d, deleted, &base);
+	const char *damage = NULL;
 
-	if (!damage && kept < newest->generation)
-		damage = backup_dir_read_manifest(d, kept, &successor);
+	if (backup_dir_read_manifest(d, earlier, &base))
+		base = NULL; /* in a store, another run may just have deleted it */
+	if (later < newest->generation)
+		damage = backup_dir_read_manifest(d, later, &successor);
 	return damage ? damage : backup_find_damage(d, successor ? successor : newest, base);
 }
 
-/* Each range of deleted generations needs an intact successor.  The next one that stays costs the
- * least to verify, and the newest is the way out after a run with --full. */
-static const char *verify_successors(struct backup_dir *d, const Weir__BackupManifest *newest,
-				     const struct prune_plan *plan)
+/* Keeps each range of expired generations whose successor is damaged.  An intact newest generation
+ * is no substitute, because it lacks the topics and records that were deleted since.  Sets
+ * *damaged_base to the first generation of the last such range.  Returns an exit code. */
+static int keep_fallbacks(struct backup_dir *d, const Weir__BackupManifest *newest,
+			  struct prune_plan *plan, int64_t *damaged_base)
 {
-	int64_t deleted = 0; /* the oldest of the range, which shares the least */
+	struct backup_generation *first = NULL; /* of the range; it shares the least */
+	int code = CLI_OK;
 
-	for (const struct backup_generation *g = plan->v; g < plan->v + plan->n; g++) {
+	*damaged_base = 0;
+	for (struct backup_generation *g = plan->v; !code && g < plan->v + plan->n; g++) {
 		struct arena_mark mark = arena_mark(&d->cli->mem);
 		const char *damage;
 
-		if (!g->rules && !deleted)
-			deleted = g->number;
-		if (!g->rules || g->is_partial || !deleted)
+		if (!g->rules && !first)
+			first = g;
+		if (!g->rules || g->is_partial || !first)
 			continue;
-		if ((damage = find_added_damage(d, newest, deleted, g->number))) {
-			const char *in_newest =
-				g->number == newest->generation
-					? damage
-					: find_added_damage(d, newest, deleted, newest->generation);
-
-			if (in_newest)
-				return in_newest;
-			fprintf(stderr, "warning: generation %lld cannot be restored in full: %s\n",
-				(long long)g->number, text_of_user(d->cli, damage));
+		damage = find_added_damage(d, newest, first->number, g->number);
+		if (damage && !(code = backup_dir_check_store(d))) {
+			fprintf(stderr,
+				"warning: generation %lld is damaged, so those before it stay, "
+				"from "
+				"%lld on: %s\n",
+				(long long)g->number, (long long)first->number,
+				text_of_user(d->cli, damage));
+			*damaged_base = first->number;
+			for (; first < g; first++)
+				first->rules = first->rules ? first->rules : KEEP_FALLBACK;
 		}
 		arena_release(&d->cli->mem, mark);
-		deleted = 0;
+		first = NULL;
 	}
-	return NULL;
+	return code;
+}
+
+static int fail_damaged(struct backup_dir *d, const Weir__BackupManifest *newest,
+			const char *damage)
+{
+	int code = backup_dir_check_store(d);
+
+	return code ? code
+		    : cli_fail(d->cli, CLI_PARTLY,
+			       "%s. Generation %lld cannot be restored in full; run: weir backup "
+			       "create %s --full",
+			       damage, (long long)newest->generation, d->path);
 }
 
 int backup_prune_after_run(struct backup_dir *d, const Weir__BackupManifest *newest,
 			   const struct backup_policy *policy)
 {
-	const char *problem, *damage = NULL;
+	const char *problem = find_missing_file(d, newest);
 	struct prune_plan plan;
+	int64_t damaged_base;
+	int code;
 
-	if (!backup_retention_has_rules(policy)) {
-		if (d->n_earlier > 0 && out_is_for_people(d->cli))
-			printf("all %d generations are kept; --keep sets a limit\n",
-			       d->n_earlier + 1);
+	if (problem)
+		return fail_damaged(d, newest, problem);
+	if (!backup_retention_has_rules(policy))
 		return CLI_OK;
+	if ((problem = plan_pruning(d, newest, policy, &plan))) {
+		if (!(code = backup_dir_check_store(d)))
+			fprintf(stderr, "warning: no generation is deleted: %s\n",
+				text_of_user(d->cli, problem));
+		return code;
 	}
-	fflush(stdout);
-	if (!(problem = plan_pruning(d, newest, policy, &plan)))
-		problem = damage = verify_successors(d, newest, &plan);
-	if (problem && backup_dir_check_store(d))
-		fputs("warning: no generation is deleted: the store failed\n", stderr);
-	else if (damage)
-		return cli_fail(
-			d->cli, CLI_PARTLY,
-			"%s. Generation %lld needs that file, so no earlier one is deleted; "
-			"run: weir backup create %s --full",
-			damage, (long long)newest->generation, d->path);
-	else if (problem)
-		fprintf(stderr, "warning: no generation is deleted: %s\n",
-			text_of_user(d->cli, problem));
-	else if (delete_generations(d, &plan, policy))
+	if ((code = keep_fallbacks(d, newest, &plan, &damaged_base)))
+		return code;
+	if (damaged_base &&
+	    (problem = find_added_damage(d, newest, damaged_base, newest->generation)))
+		return fail_damaged(d, newest, problem);
+	if (delete_generations(d, &plan, policy))
 		fputs("warning: the backup is complete, but old generations remain\n", stderr);
 	return CLI_OK;
 }
@@ -215,7 +230,7 @@ static void print_plan(struct cli *cli, const struct prune_plan *plan, const cha
 
 	out_begin(&o, cli, "BackupPruneList", columns, ARRAY_LEN(columns));
 	for (const struct backup_generation *g = plan->v; g < plan->v + plan->n; g++) {
-		const char *names = "";
+		const char *names = g->rules == KEEP_FALLBACK ? ",fallback" : "";
 
 		for (int i = 0; i < KEEP_RULES; i++)
 			if (g->rules & 1u << i)
@@ -246,6 +261,7 @@ static int prune_directory(struct backup_dir *d, bool is_dry)
 	Weir__BackupManifest *newest;
 	struct backup_policy policy;
 	struct prune_plan plan;
+	int64_t damaged_base;
 	const char *problem;
 	int code;
 
@@ -253,7 +269,9 @@ static int prune_directory(struct backup_dir *d, bool is_dry)
 	    (code = backup_dir_check_newest(d, newest)) ||
 	    (code = backup_prune_read_policy(cli, newest, &policy)))
 		return code;
-	problem = plan_pruning(d, newest, &policy, &plan);
+	if (!(problem = plan_pruning(d, newest, &policy, &plan)) &&
+	    (problem = find_missing_file(d, newest)))
+		problem = arena_printf(&cli->mem, "%s; back that topic up again", problem).at;
 	if (!problem && !is_dry && has_deletions(&plan) && backup_find_damage(d, newest, NULL))
 		problem = "the newest generation is damaged, so earlier ones may be needed; see "
 			  "weir backup verify --all";
@@ -261,6 +279,8 @@ static int prune_directory(struct backup_dir *d, bool is_dry)
 		return code;
 	if (problem)
 		return cli_fail(cli, CLI_UNSAFE, "%s. Nothing was changed", problem);
+	if ((code = keep_fallbacks(d, newest, &plan, &damaged_base)))
+		return code;
 	if (!is_dry) {
 		code = delete_generations(d, &plan, &policy);
 		backup_dir_remove_unused(d);

@@ -321,12 +321,27 @@ static int write_generation(struct create_run *r)
 		fputs("note: transactions were committing all the time; one that committed during "
 		      "this run may be restored in only some of its partitions\n",
 		      stderr);
-	if (out_is_for_people(r->cli))
+	fflush(stdout);
+	return CLI_OK;
+}
+
+/* Pruning may find damage, so it comes before the verdict. */
+static int finish_run(struct create_run *r)
+{
+	bool is_partial = r->next.is_partial;
+	int code = is_partial ? CLI_OK : backup_prune_after_run(&r->dir, &r->next, &r->policy);
+
+	if (code)
+		return code;
+	if (out_is_for_people(r->cli)) {
 		printf("generation %lld is %s in %s; %s copied\n", (long long)r->next.generation,
-		       r->next.is_partial ? "partial" : "complete",
-		       text_of_user(r->cli, r->dir.path),
+		       is_partial ? "partial" : "complete", text_of_user(r->cli, r->dir.path),
 		       text_of_bytes(r->cli, r->copy.progress.bytes));
-	return r->next.is_partial ? CLI_PARTLY : CLI_OK;
+		if (!is_partial && !backup_retention_has_rules(&r->policy) && r->dir.n_earlier > 0)
+			printf("all %d generations are kept; --keep sets a limit\n",
+			       r->dir.n_earlier + 1);
+	}
+	return is_partial ? CLI_PARTLY : CLI_OK;
 }
 
 int cmd_backup_create(struct cli *cli)
@@ -347,7 +362,7 @@ int cmd_backup_create(struct cli *cli)
 	if (!code && !(code = plan_generation(&r))) {
 		backup_dir_remove_unused(&r.dir); /* the files of a run that was killed */
 		if (!(code = write_generation(&r)))
-			code = backup_prune_after_run(&r.dir, &r.next, &r.policy);
+			code = finish_run(&r);
 		backup_dir_remove_unused(&r.dir);
 	}
 	backup_dir_close(&r.dir);
