@@ -23,6 +23,11 @@ def list_generations(c):
     return [row["generation"] for row in backup(c, "list")["items"]]
 
 
+def damage_newest_byte(top):
+    log = max(top.glob("data/**/*.log"), key=lambda log: log.stat().st_mtime_ns)
+    log.write_bytes(log.read_bytes()[:-1] + b"?")
+
+
 def set_offset(c, group, offset, *flags):
     c.weir("groups", "reset-offsets", group, "t", "--to", str(offset), "--yes", *flags)
 
@@ -95,9 +100,6 @@ def verification_names_the_damaged_generations():
 
 @test
 def no_run_deletes_the_last_intact_generation():
-    def damage_last_byte(log):
-        log.write_bytes(log.read_bytes()[:-1] + b"?")
-
     def run(*flags, code=0, says=""):
         produce(c, "t", data=b"x\n")
         done = c.weir("backup", "create", place, *flags, check=False)
@@ -112,14 +114,50 @@ def no_run_deletes_the_last_intact_generation():
             for first, flags in (1, ()), (7, ("--full",)):
                 run("--keep", "2")
                 run(*flags)
-                damage_last_byte(max(top.glob("data/**/*.log"), key=lambda log: log.stat().st_mtime_ns))
+                damage_newest_byte(top)
                 for last in 2, 3:
                     expect_eq(run(code=4, says="--full"), list(range(first, first + last + 1)), f"{name} {flags}: generations")
                 c.weir("backup", "restore", place, "t", "--as", f"{name}{first}", "--generation", str(first))
                 c.weir("topics", "delete", f"{name}{first}", "--yes")
-                expect_eq(run("--full", says=f"generation {first + 3} cannot be restored"), [first + 3, first + 4], "generations after --full")
+                expect_eq(run("--full", says=f"generation {first + 3} is damaged"), list(range(first, first + 5)), "generations after --full")
                 expect_eq(run(), [first + 4, first + 5], "generations after the next run")
                 c.weir("backup", "verify", place, "--all")
+
+
+@test
+def a_generation_that_lacks_a_topic_does_not_replace_its_last_intact_copy():
+    with Cluster(**SMALL) as c:
+        c.create("t", rf=1)
+        for _ in range(2):
+            produce(c, "t", data=b"x\n")
+            backup(c, "create", "--keep", 2)
+        damage_newest_byte(Path(c.dir, "backup"))
+        c.weir("topics", "delete", "t", "--yes")
+        c.create("half", rf=1, internal_restore="running: test")
+        backup(c, "create", code=4)
+        expect_eq([row["partial"] for row in backup(c, "list")["items"]], [False, False, True], "partial generations")
+        for flags in ("--dry-run",), ():
+            plan = backup(c, "prune", "--keep", 1, *flags, says="generation 2 is damaged")["items"]
+            expect_eq([row["rules"] for row in plan], ["fallback", "last", "last"], f"the rules with {flags}")
+        c.weir("topics", "delete", "half", "--yes")
+        backup(c, "create", "--keep", 2, says="generation 2 is damaged")
+        expect_eq(backup(c, "restore", "t", "--generation", 1)["items"][0]["records"], 1, "restored records")
+        backup(c, "create")
+        expect_eq(list_generations(c), [4, 5], "generations after the damaged one has expired")
+
+
+@test
+def a_run_that_carries_over_a_missing_file_is_not_complete():
+    with Cluster(**SMALL) as c:
+        for topic in "t", "other":
+            c.create(topic, rf=1)
+            produce(c, topic, data=b"x\n")
+        backup(c, "create")
+        next(Path(c.dir).glob("backup/data/1/t-0/*")).unlink()
+        done = c.weir("backup", "create", f"{c.dir}/backup", "other", check=False)
+        expect(done.returncode == 4 and "lacks records of t-0" in done.stderr and "complete" not in done.stdout, str(done))
+        backup(c, "create")
+        backup(c, "verify")
 
 
 @test

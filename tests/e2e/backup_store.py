@@ -86,6 +86,27 @@ def damage_and_wrong_places_are_named():
 
 
 @test
+def a_damaged_commit_loses_no_generation():
+    with cluster() as c, tempfile.TemporaryDirectory() as root:
+        c.create("t", rf=1)
+        for keep, advice in (1, "no earlier run"), (2, "back one run"):
+            top = Path(root, str(keep))
+            top.mkdir()
+            url = f"file://{top}"
+            for _ in range(3):
+                write(c, "t", [b"a"])
+                backup(c, "create", url, "--keep", str(keep))
+            max(list_files(top, "commits")).write_bytes(b"damaged")
+            before = list_files(top)
+            for verb, says in ("create", advice), ("prune", advice), ("list", "from a listing"), ("verify", "no run can add"):
+                refused(c, 1, says, verb, url)
+            expect_eq(list_files(top), before, "the objects")
+            backup(c, "restore", url, "t", "--as", f"copy{keep}")
+            expect(read(c, f"copy{keep}") == read(c, "t"), "the restored records differ")
+        expect_eq(backup(c, "restore", url, "t", "--as", "old", "--generation", "2")["old"]["records"], 5, "records of generation 2")
+
+
+@test
 def a_killed_run_and_a_prune_do_not_harm_a_running_one():
     with cluster() as c, tempfile.TemporaryDirectory() as root:
         url = f"file://{root}"
@@ -114,6 +135,9 @@ class Relay(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         if self.command == "PUT" and "/commits/" in self.path and self.server.before_commit:
             self.server.before_commit.pop()()
+        if self.command == "GET" and self.server.denies_data and self.path.endswith(".log"):
+            self.send_error(403)
+            return
         with contextlib.closing(http.client.HTTPConnection(self.server.target)) as connection:
             connection.request(self.command, self.path, body, dict(self.headers))
             response = connection.getresponse()
@@ -131,7 +155,7 @@ class Relay(http.server.BaseHTTPRequestHandler):
 @test
 def on_s3_races_and_incomplete_listings_lose_nothing():
     with Minio() as s3, cluster() as c, http.server.ThreadingHTTPServer(("127.0.0.1", 0), Relay) as relay:
-        relay.target, relay.before_commit = s3.host, []
+        relay.target, relay.before_commit, relay.denies_data = s3.host, [], False
         threading.Thread(target=relay.serve_forever, daemon=True).start()
         config = Path(s3.write_config())
         config.write_text(config.read_text().replace(s3.host, f"127.0.0.1:{relay.server_port}"))
@@ -149,10 +173,14 @@ def on_s3_races_and_incomplete_listings_lose_nothing():
         relay.hidden = b"nothing"
         relay.before_commit.append(lambda: [backup(c, "create", *direct, "--full", "--keep", "1") for _ in range(2)])
         refused(c, 6, "another weir backup", "create", *relayed)
-        relay.shutdown()
         expect_eq(list(backup(c, "list", *direct)), [7], "the generations after the race")
         expect_eq([len(s3.list_objects(f"weir/{folder}")) for folder in ("data", "manifests")], [1, 1], "the objects")
         expect_restorable(c, *direct)
+        write(c, "t", [b"c"])
+        relay.denies_data = True
+        refused(c, 1, "403", "create", *relayed)
+        relay.shutdown()
+        expect_eq(list(backup(c, "list", *direct)), [7, 8], "the generations after a run that could not verify")
         refused(c, 1, "bucket", "create", "s3://absent/weir", *direct[1:])
 
 

@@ -189,8 +189,11 @@ int backup_dir_load(struct backup_dir *d, int64_t generation, Weir__BackupManife
 		return cli_fail(d->cli, CLI_MISSING,
 				"%s is missing: the directory has no finished backup",
 				backup_dir_manifest_path(d, 0));
-	return cli_fail(d->cli, CLI_FAILED, "%s: %s", backup_dir_manifest_path(d, generation),
-			problem);
+	return cli_fail(d->cli, CLI_FAILED, "%s: %s%s", backup_dir_manifest_path(d, generation),
+			problem,
+			generation > 0 ? ""
+				       : ". There is no earlier generation: if a second attempt "
+					 "fails too, back up to a new directory");
 }
 
 int backup_dir_check_newest(const struct backup_dir *d, const Weir__BackupManifest *m)

@@ -21,6 +21,7 @@ struct backup_dir {
 	int lock_fd;
 	int64_t *earlier; /* generations of the files manifest.N, ascending; heap */
 	int n_earlier;
+	const char *damaged_commit; /* its path, if a reader took the generations from a listing */
 };
 
 /* backup_dir_close is needed whatever this returns. */

@@ -18,6 +18,7 @@
 #define OBJECT_BYTES ((size_t)24 << 20)  /* a staged file of this size is uploaded */
 #define STAGED_BYTES ((size_t)128 << 20) /* above this, the largest one is */
 #define MANIFEST_BYTES_MAX ((size_t)1 << 30)
+#define NO_EARLIER_RUN "There is no earlier run to go back to: back up to a new prefix"
 
 struct object {
 	const char *key;
@@ -237,12 +238,78 @@ static void adopt_catalog(struct backup_store *s, Weir__BackupCatalog all)
 	}
 }
 
-static int load_catalog(struct backup_store *s)
+/* Returns whether the key is that of a manifest that a commit up to the current one may name. */
+static bool parse_manifest_key(const struct backup_store *s, const char *key,
+			       Weir__BackupGeneration *g)
 {
-	const char *key = make_commit_key(s, s->commit);
+	int64_t commit = get_intended_commit(key);
+	char *dot;
+
+	if (!str_has_prefix(str_of(key), STR(MANIFESTS)) || commit == 0 || commit > s->commit)
+		return false;
+	weir__backup_generation__init(g);
+	g->number = strtoll(strrchr(key, '/') + 1, &dot, 10);
+	g->object_id = strtoull(dot + 1, NULL, 16);
+	return g->number > 0;
+}
+
+static bool has_manifest_of_commit(const struct backup_store *s, int64_t commit)
+{
+	Weir__BackupGeneration g;
+
+	STRMAP_FOR (slot, &s->objects)
+		if (parse_manifest_key(s, slot->key.at, &g) &&
+		    get_intended_commit(slot->key.at) == commit)
+			return true;
+	return false;
+}
+
+static int compare_generations(const void *a, const void *b)
+{
+	const Weir__BackupGeneration *x = *(Weir__BackupGeneration *const *)a;
+	const Weir__BackupGeneration *y = *(Weir__BackupGeneration *const *)b;
+
+	if (x->number != y->number)
+		return x->number < y->number ? -1 : 1;
+	return (x->object_id > y->object_id) - (x->object_id < y->object_id);
+}
+
+/* Takes the last manifest of each generation.  Only for readers: a writer would remove the files of
+ * a generation that the listing has missed. */
+static void adopt_listed_manifests(struct backup_store *s)
+{
+	Weir__BackupCatalog all = WEIR__BACKUP_CATALOG__INIT;
+	Weir__BackupGeneration g;
+	size_t n = 0;
+
+	STRMAP_FOR (slot, &s->objects)
+		if (parse_manifest_key(s, slot->key.at, &g))
+			BACKUP_PUSH(&s->mem, all.generations, all.n_generations,
+				    memcpy(arena_must(&s->mem, sizeof(g)), &g, sizeof(g)));
+	qsort(all.generations, all.n_generations, sizeof(Weir__BackupGeneration *),
+	      compare_generations);
+	for (size_t i = 0; i < all.n_generations; i++)
+		if (i + 1 == all.n_generations ||
+		    all.generations[i + 1]->number != all.generations[i]->number)
+			all.generations[n++] = all.generations[i];
+	all.n_generations = n;
+	adopt_catalog(s, all);
+}
+
+/* Pruning may have removed the manifest that the previous commit names as its newest. */
+static bool can_go_back(const struct backup_store *s)
+{
+	return has_manifest_of_commit(s, s->commit - 1);
+}
+
+static int load_catalog(struct backup_store *s, bool to_write)
+{
+	const char *key = make_commit_key(s, s->commit), *path;
 	Weir__BackupCatalog *catalog = NULL;
+	struct cli *cli = s->dir->cli;
 	struct store_bytes got;
 	const char *problem = get_object(s, key, &got);
+	bool is_readable;
 
 	if (!problem)
 		problem = backup_catalog_parse(&s->mem, (struct str){ got.at, got.n }, &catalog);
@@ -251,9 +318,18 @@ static int load_catalog(struct backup_store *s)
 		adopt_catalog(s, *catalog);
 	if (!problem || s->failure)
 		return backup_store_check_requests(s);
-	return cli_fail(s->dir->cli, CLI_FAILED,
-			"%s/%s: %s. To go back one run, remove that object", s->dir->path, key,
-			problem);
+	path = arena_printf(&cli->mem, "%s/%s", s->dir->path, key).at;
+	is_readable = has_manifest_of_commit(s, s->commit);
+	if (to_write || !is_readable)
+		return cli_fail(cli, CLI_FAILED, "%s: %s. %s%s", path, problem,
+				is_readable ? "weir backup restore still reads this backup. " : "",
+				can_go_back(s) ? "To go back one run, remove that object"
+					       : NO_EARLIER_RUN);
+	fprintf(stderr, "warning: %s: %s; the generations are taken from a listing\n",
+		text_of_user(cli, path), problem);
+	s->dir->damaged_commit = path;
+	adopt_listed_manifests(s);
+	return backup_store_check_requests(s);
 }
 
 /* Without its commit, a generation would be taken for the leftovers of a run. */
@@ -294,7 +370,7 @@ int backup_store_open(struct backup_dir *d, bool to_write)
 	list_folder(s, COMMITS, visit_commit);
 	while (s->commit < INT32_MAX && has_later_commit(s))
 		s->commit++;
-	if ((code = s->commit > 0 ? load_catalog(s) : backup_store_check_requests(s)))
+	if ((code = s->commit > 0 ? load_catalog(s, to_write) : backup_store_check_requests(s)))
 		return code;
 	if (s->commit == 0 && s->is_directory)
 		return cli_fail(d->cli, CLI_USAGE,
@@ -475,6 +551,12 @@ int backup_store_fail_load(const struct backup_store *s, int64_t generation, con
 	if (generation > 0)
 		return cli_fail(d->cli, CLI_FAILED, "%s: %s",
 				backup_store_manifest_path(s, generation), problem);
+	if (!can_go_back(s))
+		return cli_fail(
+			d->cli, CLI_FAILED, "%s: %s. %s", backup_store_manifest_path(s, 0), problem,
+			d->n_earlier > 0 ? "weir backup restore --generation N still reads the "
+					   "earlier ones; back up to a new prefix"
+					 : NO_EARLIER_RUN);
 	return cli_fail(d->cli, CLI_FAILED,
 			"%s: %s. If a second attempt fails too, go back one run: remove it and %s",
 			backup_store_manifest_path(s, 0), problem, make_commit_key(s, s->commit));

@@ -7,6 +7,7 @@ static const struct out_column columns[] = {
 	{ "GENERATION", "generation", OUT_RIGHT }, { "TIME", "time", OUT_LEFT },
 	{ "CLUSTER", "cluster_id", OUT_LEFT },     { "TOPICS", "topics", OUT_RIGHT },
 	{ "PARTITIONS", "partitions", OUT_RIGHT }, { "SIZE", "bytes", OUT_RIGHT },
+	{ "PARTIAL", "partial", OUT_LEFT },
 };
 
 static void add_row(struct out *o, const Weir__BackupManifest *m)
@@ -21,6 +22,7 @@ static void add_row(struct out *o, const Weir__BackupManifest *m)
 	out_i64(o, (int64_t)m->n_topics);
 	out_i64(o, partitions);
 	out_bytes(o, backup_manifest_bytes(m));
+	out_bool(o, m->is_partial);
 }
 
 /* An interrupted commit may have left the newest generation under both names. */
@@ -45,7 +47,7 @@ static int list_generations(struct backup_dir *d)
 	if (has_newest)
 		add_row(&o, newest);
 	out_end(&o);
-	return code;
+	return !code && d->damaged_commit ? CLI_FAILED : code;
 }
 
 static int cmd_backup_list(struct cli *cli)
@@ -71,7 +73,7 @@ const struct cmd backup_commands[] = {
 	{ "backup list", "DIR", 1, 1, "list the generations in a backup directory", NULL,
 	  "weir backup list /backup/weir",
 	  .json = "BackupList[generation:int time:str cluster_id:str topics:int partitions:int "
-		  "bytes:int]",
+		  "bytes:int partial:bool]",
 	  .complete = COMPLETE_FILES, .run = cmd_backup_list, .flags = { FLAG_STORE } },
 	{ "backup create", "DIR [TOPIC...]", 1, CLI_ARGS_MAX,
 	  "back up a running cluster incrementally",

@@ -221,7 +221,11 @@ static int verify_directory(struct verify_run *r, const Weir__BackupManifest *m)
 	else
 		print_text(r);
 	if (r->n_damaged == 0)
-		return CLI_OK;
+		return r->dir.damaged_commit
+			       ? cli_fail(cli, CLI_FAILED,
+					  "%s is damaged, so no run can add to this backup",
+					  r->dir.damaged_commit)
+			       : CLI_OK;
 	if (!last->is_damaged)
 		return cli_fail(
 			cli, CLI_FAILED,
