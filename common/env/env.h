@@ -63,6 +63,9 @@ struct job {
 	struct env *home;
 	int disk; /* that work() uses */
 	enum job_priority priority;
+	/* One event can cause such a job for each of thousands of partitions.  They leave half
+	 * of the threads to other jobs of their priority, which would otherwise wait for all. */
+	bool is_bulk;
 	int64_t bytes; /* JOB_READ: about how many it reads */
 	void (*work)(struct job *);
 	void (*done)(struct job *);

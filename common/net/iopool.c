@@ -7,12 +7,17 @@
 #define EXTRA_THREADS_MAX 64
 #define FILES_PER_EXTRA_THREAD 64 /* of the process's limit; a job opens four at most */
 
+struct lane {
+	struct job *first, **last;
+	int n_running;
+};
 struct queue {
 	struct iopool *pool;
 	int disk;
 	enum job_priority priority;
 	pthread_cond_t work;
-	struct job *first, **last;
+	struct lane lanes[2]; /* by job.is_bulk */
+	bool was_bulk;        /* the job that started last */
 	int n_queued, n_running, n_threads;
 	int64_t running_bytes;
 };
@@ -47,15 +52,25 @@ static bool must_yield(const struct queue *q)
 	return false;
 }
 
+/* The lanes share the threads, not the starts: many quick jobs would each wait for a slow one. */
+static struct job *peek_job(const struct queue *q)
+{
+	const struct lane *last = &q->lanes[q->was_bulk], *other = &q->lanes[!q->was_bulk];
+
+	if (!last->first || !other->first)
+		return last->first ? last->first : other->first;
+	return last->n_running < other->n_running ? last->first : other->first;
+}
+
 static bool may_start_job(const struct queue *q)
 {
-	if (!q->first)
+	if (q->n_queued == 0)
 		return false;
 	if (q->priority == JOB_URGENT || uses_store(q->priority) || q->n_running == 0)
 		return true;
 	if (q->priority == JOB_BACKGROUND)
 		return q->n_running < IOPOOL_BACKGROUND_JOBS_YIELDING || !must_yield(q);
-	return q->running_bytes + q->first->bytes <=
+	return q->running_bytes + peek_job(q)->bytes <=
 	       (must_yield(q) ? IOPOOL_READ_BYTES_YIELDING : IOPOOL_READ_BYTES);
 }
 
@@ -86,20 +101,24 @@ static void run_job(struct job *j)
 static void run_first_job(struct queue *q)
 {
 	struct iopool *p = q->pool;
-	struct job *j = q->first;
+	struct job *j = peek_job(q);
+	struct lane *lane = &q->lanes[j->is_bulk];
 	int64_t bytes = j->bytes;
 
-	q->first = j->next;
-	if (!q->first)
-		q->last = &q->first;
+	lane->first = j->next;
+	if (!lane->first)
+		lane->last = &lane->first;
+	q->was_bulk = j->is_bulk;
 	q->n_queued--;
 	q->n_running++;
+	lane->n_running++;
 	q->running_bytes += bytes;
 	wake_thread(q); /* the end of one large job may have made room for several */
 	pthread_mutex_unlock(&p->lock);
 	run_job(j);
 	pthread_mutex_lock(&p->lock);
 	q->n_running--;
+	lane->n_running--;
 	q->running_bytes -= bytes;
 	for (int lower = (int)q->priority + 1; lower < JOB_PRIORITIES; lower++)
 		wake_thread(&p->queues[q->disk][lower]);
@@ -135,7 +154,7 @@ static void *drain_queue(void *arg)
 
 	pthread_setname_np(pthread_self(), "io");
 	pthread_mutex_lock(&q->pool->lock);
-	while (q->first)
+	while (q->n_queued > 0)
 		run_first_job(q);
 	pthread_mutex_unlock(&q->pool->lock);
 	return NULL;
@@ -185,7 +204,8 @@ enum err iopool_new(int n_threads, struct iopool **out)
 			struct queue *q = &p->queues[disk][i];
 
 			*q = (struct queue){ .pool = p, .disk = disk, .priority = i };
-			q->last = &q->first;
+			for (size_t k = 0; k < ARRAY_LEN(q->lanes); k++)
+				q->lanes[k].last = &q->lanes[k].first;
 			pthread_cond_init(&q->work, NULL);
 		}
 	if ((e = add_thread(get_general_queue(p))))
@@ -230,8 +250,8 @@ void iopool_submit(struct iopool *p, struct env *home, struct job *j)
 	pthread_mutex_lock(&p->lock);
 	ASSERT(!p->is_stopping);
 	q = choose_queue(p, j);
-	*q->last = j;
-	q->last = &j->next;
+	*q->lanes[j->is_bulk].last = j;
+	q->lanes[j->is_bulk].last = &j->next;
 	q->n_queued++;
 	p->n_jobs++;
 	wake_thread(q);

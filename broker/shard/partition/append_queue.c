@@ -139,7 +139,8 @@ static void prepare_log(struct partition *p, const struct append_plan *plan)
 {
 	struct preparation *r = mem_alloc(sizeof(*r));
 
-	*r = (struct preparation){ .change = { .begin = begin_preparation,
+	*r = (struct preparation){ .change = { .serves_writes = true,
+					       .begin = begin_preparation,
 					       .work = run_preparation,
 					       .end = end_preparation },
 				   .p = p,

@@ -105,7 +105,9 @@ static void submit_sync(struct partition *p, int64_t start)
 {
 	struct marker_job *j = mem_alloc(sizeof(*j));
 
-	*j = (struct marker_job){ .job = { .work = sync_marker, .done = finish_marker }, .p = p };
+	*j = (struct marker_job){
+		.job = { .work = sync_marker, .done = finish_marker, .is_bulk = true }, .p = p
+	};
 	partition_path(p, j->path);
 	p->durable_start.marking = start;
 	p->durable_start.is_marking = true;

@@ -84,7 +84,10 @@ static void begin_change(struct mail *mail)
 		c->hold(c);
 		return;
 	}
-	c->job = (struct job){ .priority = c->priority, .work = run_change, .done = return_log };
+	c->job = (struct job){ .priority = c->priority,
+			       .is_bulk = !c->serves_writes,
+			       .work = run_change,
+			       .done = return_log };
 	partition_submit(p, &c->job);
 }
 

@@ -22,6 +22,7 @@ struct log_change {
 	 * have happened while it ran. */
 	void (*end)(struct log_change *, enum err);
 	enum job_priority priority;
+	bool serves_writes; /* an append or a flush waits for it, so its job is not a bulk job */
 	bool outlasts_drop; /* it also runs for a partition that was dropped */
 
 	struct partition *p; /* this and the rest are set by log_change_submit */

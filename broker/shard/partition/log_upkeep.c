@@ -43,7 +43,8 @@ void log_upkeep_request(struct partition *p)
 	if (!is_served(p) || env_mono_ms(p->shard->env) < p->next_upkeep_ms)
 		return;
 	p->next_upkeep_ms = INT64_MAX;
-	submit_change(p, &(struct log_change){ .work = run_upkeep, .end = end_upkeep });
+	submit_change(p, &(struct log_change){
+				 .work = run_upkeep, .end = end_upkeep, .serves_writes = true });
 }
 
 static enum err run_sleep(struct log_change *c, struct plog *log)

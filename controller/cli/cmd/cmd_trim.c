@@ -196,12 +196,14 @@ static void apply_cuts(struct cli *cli, const struct trim *t, struct cut *cuts, 
 	}
 }
 
+static bool is_unconfirmed(const struct cut *c)
+{
+	return c->code == KERR_REQUEST_TIMED_OUT || c->code == KERR_NETWORK_EXCEPTION;
+}
+
 static void cut_row(struct out *o, const struct trim *t, const struct cut *c, const char *result)
 {
-	/* Without an answer it may have been done. */
-	bool is_refused =
-		c->code && c->code != KERR_REQUEST_TIMED_OUT && c->code != KERR_NETWORK_EXCEPTION;
-	int64_t to = is_refused ? c->from : c->to;
+	int64_t to = c->code && !is_unconfirmed(c) ? c->from : c->to;
 
 	out_z(o, arena_printf(&o->cli->mem, "%.*s-%d", (int)t->topic->name.n, t->topic->name.at,
 			      c->partition)
@@ -226,7 +228,7 @@ static int print_cuts(struct cli *cli, const struct trim *t, const struct cut *c
 		{ "RESULT", "result", OUT_LEFT },       { "ERROR", "error", OUT_LEFT },
 	};
 	const char *name = cli_z(cli, t->topic->name);
-	int failed = 0, kept = 0;
+	int failed = 0, kept = 0, unconfirmed = 0;
 	struct out o;
 
 	out_begin(&o, cli, "TrimList", columns, ARRAY_LEN(columns));
@@ -234,8 +236,15 @@ static int print_cuts(struct cli *cli, const struct trim *t, const struct cut *c
 		cut_row(&o, t, &cuts[i], result);
 		failed += cuts[i].code != 0;
 		kept += cuts[i].code == KERR_POLICY_VIOLATION;
+		unconfirmed += is_unconfirmed(&cuts[i]) && cuts[i].to > cuts[i].from;
 	}
 	out_end(&o);
+	if (unconfirmed > 0 && !cli_switch(cli, "dry-run"))
+		fprintf(stderr,
+			"note: in %d of the partitions that failed, the records may be deleted "
+			"nevertheless: not all replicas have confirmed it. See: weir topics "
+			"describe %s\n",
+			unconfirmed, name);
 	if (kept > 0)
 		return cli_fail(cli, failed < n ? CLI_PARTLY : CLI_FAILED,
 				"%s is not trimmed: its cleanup.policy does not include delete; "

@@ -12,7 +12,7 @@ struct held_job {
 	sem_t started, released;
 	atomic_bool is_released;
 	struct held_job *after; /* must be released before this job starts; may be NULL */
-	bool was_early;
+	bool is_bulk, was_early;
 };
 
 static void wait_for_release(struct job *job)
@@ -27,9 +27,11 @@ static void wait_for_release(struct job *job)
 static void submit_job(struct iopool *p, struct held_job *j, int disk, enum job_priority priority,
 		       int64_t bytes)
 {
-	j->job = (struct job){
-		.work = wait_for_release, .disk = disk, .priority = priority, .bytes = bytes
-	};
+	j->job = (struct job){ .work = wait_for_release,
+			       .disk = disk,
+			       .priority = priority,
+			       .bytes = bytes,
+			       .is_bulk = j->is_bulk };
 	sem_init(&j->started, 0, 0);
 	sem_init(&j->released, 0, 0);
 	iopool_submit(p, NULL, &j->job);
@@ -79,6 +81,32 @@ TEST(a_full_queue_holds_up_no_other_disk_or_priority)
 				submit_job(p, &v[n++], disk, (enum job_priority)i, 0);
 		}
 	finish_jobs(p, v, n);
+}
+
+TEST(a_flood_of_bulk_jobs_or_of_other_jobs_leaves_threads_to_the_rest)
+{
+	enum { FLOOD = 3 * THREADS, LATE = 5 };
+
+	for (int is_bulk = 0; is_bulk < 2; is_bulk++) {
+		struct held_job v[FLOOD + LATE] = { 0 }, *late = v + FLOOD;
+		struct iopool *p = make_pool();
+
+		for (int i = 0; i < FLOOD; i++) {
+			v[i].is_bulk = is_bulk;
+			v[i].after = i < THREADS ? NULL : &late[LATE - 1];
+			(i < THREADS ? start_job : submit_job)(p, &v[i], 1, JOB_URGENT, 0);
+		}
+		for (int i = 0; i < LATE; i++) {
+			late[i].is_bulk = !is_bulk;
+			submit_job(p, &late[i], 1, JOB_URGENT, 0);
+		}
+		release_job(&v[0]);
+		for (int i = 0; i < LATE; i++) {
+			sem_wait(&late[i].started);
+			release_job(&late[i]);
+		}
+		finish_jobs(p, v, FLOOD + LATE);
+	}
 }
 
 TEST(running_reads_are_limited_by_their_bytes)
