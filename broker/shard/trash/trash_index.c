@@ -11,6 +11,8 @@
 #include "common/base/uuid_pb.h"
 
 #define BLOCK_BYTES 4096 /* of most file systems */
+#define SINGLE_SYNCS_MS 1000
+#define SYNC_ALL_MIN 4 /* entries */
 
 struct measurement {
 	struct trash_index *index;
@@ -103,17 +105,44 @@ static enum err read_row(struct trash_index *x, struct trash_row *row, enum tras
 	if (!row->entry->has_bytes)
 		row->entry->has_bytes =
 			!x->env->files->list(x->env, path, add_size, &row->entry->bytes);
-	/* Shards do not wait for this: deleting a topic would take a sync for each partition. */
-	if (how == TRASH_SCAN_START || is_stray || row->entry->start == row->entry->end ||
-	    (e = small_file_sync(x->env, path, LOGDIR_MANIFEST)))
-		return e;
-	return x->env->files->sync_dir(x->env, x->root);
+	row->needs_sync =
+		how != TRASH_SCAN_START && !is_stray && row->entry->start != row->entry->end;
+	return ERR_OK;
+}
+
+/* Shards do not wait for these syncs: deleting a topic would take two for each partition.  On a
+ * slow disk they would keep requests waiting for minutes, so one sync of the file system takes
+ * over.  That is not the first choice, because it also waits for all other writes. */
+static enum err sync_new_rows(struct trash_index *x, int64_t n_left)
+{
+	const struct files_ops *files = x->env->files;
+	int64_t deadline_ms = env_mono_ms(x->env) + SINGLE_SYNCS_MS;
+	enum err first = ERR_OK, e;
+	bool syncs_all = false;
+	char path[SMALL_PATH_MAX];
+
+	STRMAP_FOR (slot, &x->rows) {
+		struct trash_row *row = slot->value;
+
+		if (!row->needs_sync)
+			continue;
+		row->needs_sync = false;
+		syncs_all |= files->sync_all && n_left-- >= SYNC_ALL_MIN &&
+			     env_mono_ms(x->env) >= deadline_ms;
+		snprintf(path, sizeof(path), "%s/%s", x->root, row->name);
+		if (!syncs_all && (e = small_file_sync(x->env, path, LOGDIR_MANIFEST)) && !first &&
+		    e != ERR_NOT_FOUND)
+			first = e;
+	}
+	e = (syncs_all ? files->sync_all : files->sync_dir)(x->env, x->root);
+	return first ? first : e;
 }
 
 enum err trash_index_scan(struct trash_index *x, enum trash_scan how)
 {
 	struct strmap names, known = x->rows;
-	enum err first;
+	enum err first, synced;
+	int64_t n_new = 0;
 
 	strmap_init(&names, known.seed);
 	if ((first = x->env->files->list(x->env, x->root, note_name, &names))) {
@@ -137,10 +166,12 @@ enum err trash_index_scan(struct trash_index *x, enum trash_scan how)
 		}
 		if (row)
 			strmap_put(&x->rows, str_of(row->name), row);
+		n_new += row && row->needs_sync;
 	}
 	strmap_fini(&names);
 	free_rows(&known);
-	return first;
+	synced = n_new > 0 ? sync_new_rows(x, n_new) : ERR_OK;
+	return first ? first : synced;
 }
 
 /* The manifest goes first: what a crash leaves half removed is no entry. */
