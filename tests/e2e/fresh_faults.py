@@ -70,6 +70,15 @@ def a_transfer_succeeds_only_if_the_successor_leads():
 
 
 @test
+def a_transfer_with_no_wait_does_not_check_its_successor():
+    with Cluster(1, controllers=3) as c:
+        hung = find_standbys(c)[0]
+        c.pause(hung)
+        expect_eq(run(c, f"quorum transfer-leader {hung} --no-wait").returncode, 0, "exit code")
+        c.resume(hung)
+
+
+@test
 def an_election_fails_if_its_new_leader_dies():
     """Each command waits for the hung broker 3 to learn of a change.  It is killed at that point."""
     cases = {"leaders elect t-0 --to 3": ([1, 3, 2], lambda p: p["replicas"][0] == 3),
