@@ -13,16 +13,17 @@
 
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/trash/stage_batch.h"
 #include "broker/shard/trash/staged_names.h"
 #include "broker/shard/trash/trash_index.h"
 #include "broker/shard/trash/trash_manifest.h"
 #include "broker/shard/trash/trash_remnants.h"
 #include "broker/shard/trash/trash_retention.h"
+#include "broker/shard/trash/trash_space.h"
 #include "broker/shard/trash/trash_stage.h"
 #include "cluster/rpc.pb-c.h"
 #include "common/base/arena_pb.h"
 #include "common/base/log.h"
-#include "common/base/uuid_pb.h"
 
 #define TICK_MS 1000
 #define CHANGE_POLL_MS 10
@@ -32,9 +33,7 @@
 #define MEASURE_MS 30000
 #define MEASURE_ENTRY_MS 10                   /* a large trash is measured less often */
 #define RECLAIMABLE_BYTES_MAX (INT64_MAX / 4) /* a manifest may claim any size */
-#define MARGIN_BYTES_MAX (INT64_C(4) << 30)
 #define ENTRIES_MAX 50000 /* of one rank in one log directory; then the oldest go */
-#define TRIM_MARGINS 2    /* repeated trims leave so many times the free space of other entries */
 #define REQUEST_POLL_MS 100
 
 enum phase { PHASE_FIND, PHASE_STAGE, PHASE_LIST, PHASE_PACK, PHASE_PURGE, PHASE_END };
@@ -50,6 +49,7 @@ struct operation { /* a request in progress; a step's job owns it while it runs 
 	struct job pack_job;
 	struct prng prng;
 	struct trash_source **sources; /* of each replica to stage */
+	struct stage_batch batch;      /* of the current directory, which is busy until it ends */
 	struct strmap names;           /* of the selected entries */
 	Weir__TrashEntries list;       /* points into the indexes */
 	enum kerr error;
@@ -147,27 +147,6 @@ void trash_free(struct trash *t)
 }
 
 /* ---- for any thread -------------------------------------------------------------------------- */
-
-static int64_t wanted_free_bytes(const struct broker *b, int64_t total_bytes)
-{
-	return 3 * atomic_load(&b->free_bytes_min) + i64_min(total_bytes / 20, MARGIN_BYTES_MAX);
-}
-
-bool trash_is_short(const struct broker *b, int dir, int64_t more_bytes)
-{
-	const struct dir *d = &b->dirs->v[dir];
-	int64_t total = atomic_load(&d->total_bytes);
-
-	return atomic_load(&d->is_full) || (total > 0 && atomic_load(&d->free_bytes) - more_bytes <
-								 wanted_free_bytes(b, total));
-}
-
-bool trash_is_short_for_trims(const struct broker *b, int dir)
-{
-	int64_t margin = wanted_free_bytes(b, atomic_load(&b->dirs->v[dir].total_bytes));
-
-	return trash_is_short(b, dir, (TRIM_MARGINS - 1) * margin);
-}
 
 bool trash_is_urgent(const struct broker *b, int dir)
 {
@@ -398,6 +377,8 @@ static void start_step(struct trash *t, struct operation *op)
 		env_submit(t->env, &op->pack_job);
 	} else if (!t->dirs[op->dir].is_busy) {
 		op->is_running = true;
+		if (op->phase == PHASE_STAGE)
+			stage_batch_init(&op->batch, &op->mem, op->request->n_stage);
 		submit_job(&t->dirs[op->dir], op);
 	}
 }
@@ -447,9 +428,8 @@ static void start_jobs(void *trash)
 		start_expiry(t);
 }
 
-static void finish_job(struct job *job)
+static void release_dir(struct trash_dir *d)
 {
-	struct trash_dir *d = CONTAINER_OF(job, struct trash_dir, job);
 	struct trash *t = d->trash;
 
 	d->is_busy = false;
@@ -459,6 +439,38 @@ static void finish_job(struct job *job)
 		end_step(d->operation);
 	if (t->operation)
 		start_jobs(t);
+}
+
+static void finish_staging(struct stage_batch *b)
+{
+	struct operation *op = CONTAINER_OF(b, struct operation, batch);
+	struct trash_dir *d = &op->trash->dirs[op->dir];
+
+	for (const struct stage_task *k = b->tasks; k < b->tasks + b->n_tasks; k++) {
+		struct trash_row *row;
+
+		if (k->err && !op->error)
+			refuse_staging(op, k->request, k->err);
+		if (!k->is_staged)
+			continue;
+		if ((row = strmap_find(&d->index.rows, str_of(k->name))))
+			trash_index_forget(&d->index, row); /* it was staged again */
+		strmap_put(&op->names, arena_str(&op->mem, str_of(k->name)), op);
+	}
+	atomic_store(&d->has_changed, true);
+	release_dir(d);
+}
+
+static void finish_job(struct job *job)
+{
+	struct trash_dir *d = CONTAINER_OF(job, struct trash_dir, job);
+	struct operation *op = d->operation;
+
+	if (op && op == d->trash->operation && op->phase == PHASE_STAGE && !op->error &&
+	    op->batch.n_tasks > 0 && !d->trash->is_stopped)
+		stage_batch_submit(&op->batch, d->trash->env, job->disk, finish_staging);
+	else
+		release_dir(d);
 }
 
 /* ---- in the job ------------------------------------------------------------------------------ */
@@ -487,15 +499,6 @@ static enum err remove_row(struct trash *t, int dir, struct trash_row *row, cons
 	return trash_index_remove(&t->dirs[dir].index, row);
 }
 
-/* Asks the disk itself: what space.h knows is a second old. */
-static bool lacks_space(struct trash *t, int dir, enum trash_rank rank)
-{
-	int64_t left, total, margins = rank == TRASH_REPEATED_TRIM ? TRIM_MARGINS : 1;
-
-	return !t->env->files->space(t->env, t->dirs[dir].index.root, &left, &total) &&
-	       left / margins < wanted_free_bytes(t->broker, total);
-}
-
 /* The last trim that extends an entry gets the whole retention, too. */
 static int64_t find_expiry(const struct trash_dir *d, const struct trash_row *row)
 {
@@ -510,7 +513,8 @@ static int64_t find_expiry(const struct trash_dir *d, const struct trash_row *ro
 static void update_ranks(struct trash *t, int dir, int64_t now_ms, uint32_t counts[TRASH_RANKS])
 {
 	struct trash_index *x = &t->dirs[dir].index;
-	bool is_crowded = x->rows.n > ENTRIES_MAX || lacks_space(t, dir, TRASH_REPEATED_TRIM);
+	bool is_crowded =
+		x->rows.n > ENTRIES_MAX || trash_lacks_space(t->broker, x, TRASH_REPEATED_TRIM);
 
 	STRMAP_FOR (slot, &x->rows) {
 		struct trash_row *row = slot->value;
@@ -553,7 +557,8 @@ static void expire_dir(struct trash *t, int dir)
 			continue;
 		if (expires_ms <= now_ms)
 			why = "its retention has expired";
-		else if ((is_full || (is_short = is_short && lacks_space(t, dir, rank))) &&
+		else if ((is_full ||
+			  (is_short = is_short && trash_lacks_space(t->broker, x, rank))) &&
 			 may_evict(t, dir, rank, is_full))
 			why = "the disk is short of space";
 		else if (counts[rank] > ENTRIES_MAX)
@@ -622,35 +627,31 @@ static void find_sources(struct operation *op, struct trash_index *x)
 	}
 }
 
-/* In the directory of its last source.  Earlier ones lie elsewhere if the replica has moved. */
-static enum err stage_replica(struct operation *op, const Weir__TrashStage *m,
-			      const struct trash_source *v)
+/* A replica is staged in the directory of its last source.  Earlier ones lie elsewhere if it has
+ * moved. */
+static void plan_staging(struct operation *op, const struct trash_index *x)
 {
-	struct trash *t = op->trash;
-	struct trash_index *x = &t->dirs[op->dir].index;
-	struct trash_row *row = strmap_find(&x->rows, str_of(m->directories[m->n_directories - 1]));
-	char name[LOGDIR_NAME_MAX];
 	int64_t bytes = 0;
-	struct uuid id;
-	enum err e;
 
-	if (v[m->n_directories - 1].root != x->root)
-		return ERR_OK;
-	if (!uuid_of(&m->topic_id, &id))
-		return ERR_INVALID;
-	if (!row)
-		return ERR_NOT_FOUND;
-	for (size_t i = 0; i < m->n_directories; i++)
-		bytes += trash_stage_copies(v[i].entry) ? v[i].entry->bytes : 0;
-	if (bytes > 0 && trash_is_short(t->broker, op->dir, bytes))
-		return ERR_NOSPACE;
-	atomic_store(&t->dirs[op->dir].has_changed, true);
-	if ((e = trash_stage(t->env, v, m->n_directories, id, prng_uuid(&op->prng), name)))
-		return e;
-	if (strcmp(name, row->name) == 0)
-		trash_index_forget(x, row);
-	strmap_put(&op->names, arena_str(&op->mem, str_of(name)), op);
-	return ERR_OK;
+	for (size_t i = 0; i < op->request->n_stage && !op->error; i++) {
+		const Weir__TrashStage *m = op->request->stage[i];
+		const struct trash_source *v = op->sources[i];
+		int64_t before = bytes;
+		enum err e;
+
+		if (v[m->n_directories - 1].root != x->root)
+			continue;
+		for (size_t k = 0; k < m->n_directories; k++)
+			bytes += trash_stage_copies(v[k].entry) ? v[k].entry->bytes : 0;
+		if (!strmap_find(&x->rows, str_of(m->directories[m->n_directories - 1])))
+			e = ERR_NOT_FOUND;
+		else if (bytes > before && trash_is_short(op->trash->broker, op->dir, bytes))
+			e = ERR_NOSPACE;
+		else
+			e = stage_batch_add(&op->batch, m, v, prng_uuid(&op->prng));
+		if (e)
+			refuse_staging(op, m, e);
+	}
 }
 
 static bool is_selected(const Weir__TrashRequest *m, const struct strmap *names,
@@ -745,9 +746,7 @@ static void run_step(struct trash *t, int dir, struct operation *op)
 		if (m->purge && m->n_stage == 0)
 			purge_selected(t, dir, op);
 	} else if (op->phase == PHASE_STAGE) {
-		for (size_t i = 0; i < m->n_stage && !op->error; i++)
-			if ((e = stage_replica(op, m->stage[i], op->sources[i])))
-				refuse_staging(op, m->stage[i], e);
+		plan_staging(op, x);
 	} else if ((e = scan_dir(t, dir, TRASH_SCAN_STRAYS))) {
 		/* `weir topics undelete` would take an incomplete list for the truth. */
 		refuse_unreadable(op, x->root, e);

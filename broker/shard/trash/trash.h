@@ -33,11 +33,8 @@ struct trash_call {
 };
 void trash_send(struct trash_call *);
 
-/* The rest is for any thread.  Would so many more bytes leave that log directory short of space?
- * The trash gives way well before producers are refused. */
-bool trash_is_short(const struct broker *, int dir, int64_t more_bytes);
-/* Repeated trims give way earlier, so that they leave space for all other entries. */
-bool trash_is_short_for_trims(const struct broker *, int dir);
+/* The rest is for any thread. */
+
 /* Short of space, or a purge was asked for a moment ago: no removal waits for its usual time. */
 bool trash_is_urgent(const struct broker *, int dir);
 /* The space that the trash would free in that log directory if it became short. */

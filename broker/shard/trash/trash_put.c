@@ -13,6 +13,7 @@
 #include "broker/shard/trash/trash.h"
 #include "broker/shard/trash/trash_manifest.h"
 #include "broker/shard/trash/trash_retention.h"
+#include "broker/shard/trash/trash_space.h"
 #include "broker/shard/trash/trash_stage.h"
 #include "common/base/log.h"
 #include "common/base/uuid_pb.h"

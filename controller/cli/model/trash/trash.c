@@ -17,42 +17,31 @@
 #define REMOVAL_WAIT_MS 15000 /* a broker visits an idle partition among thousands every 10 s */
 #define REMOVAL_POLL_MS 200
 
-/* A change takes as long as the records are large, so --timeout bounds only the connecting. */
-static enum err call_broker(struct cli *cli, const struct image_broker *b, struct kafka_call call,
-			    bool is_change)
-{
-	struct cluster_part part = { .broker = b->id, .call = call };
-	struct kafka k;
-	enum err e;
-
-	if (!is_change)
-		return cluster_send(cli, &part, ASK_MS);
-	if (!(e = cluster_connect(cli, &part, &k, cli->timeout_ms)))
-		e = kafka_exchange(&k, &call, cli_now_ms() + CHANGE_MS);
-	connection_pool_return(&k);
-	return e;
-}
-
-/* Kafka's error code. */
-static int exchange(struct cli *cli, const struct image_broker *b, const Weir__TrashRequest *m,
-		    struct str *message, const Weir__TrashEntries **out)
+static struct kafka_call build_call(struct cli *cli, const Weir__TrashRequest *m,
+				    struct weir_control_response *out)
 {
 	Weir__Request request = WEIR__REQUEST__INIT;
 	Weir__TrashRequest body = *m;
-	struct weir_control_response said;
-	const Weir__Response *response;
 
 	request.body_case = WEIR__REQUEST__BODY_TRASH;
 	request.trash = &body;
+	return requests_build_control(&cli->mem, &request, out);
+}
+
+/* Returns Kafka's error code.  `said` is NULL if there is no response. */
+static int read_response(struct cli *cli, const struct weir_control_response *said,
+			 struct str *message, const Weir__TrashEntries **out)
+{
+	const Weir__Response *response;
+
 	*message = STR("it does not respond");
-	if (call_broker(cli, b, requests_build_control(&cli->mem, &request, &said),
-			(m->purge && !m->find_remnants) || m->n_stage > 0))
+	if (!said)
 		return KERR_NETWORK_EXCEPTION;
-	*message = said.error_code == KERR_INVALID_REQUEST ? STR("it is too old to have a trash")
-							   : said.error_message;
-	if (said.error_code)
-		return said.error_code;
-	response = requests_unpack_control(&cli->mem, &said, WEIR__RESPONSE__BODY_TRASH);
+	*message = said->error_code == KERR_INVALID_REQUEST ? STR("it is too old to have a trash")
+							    : said->error_message;
+	if (said->error_code)
+		return said->error_code;
+	response = requests_unpack_control(&cli->mem, said, WEIR__RESPONSE__BODY_TRASH);
 	*message = STR("its response is invalid");
 	if (!response)
 		return KERR_UNKNOWN_SERVER_ERROR;
@@ -64,13 +53,50 @@ static int exchange(struct cli *cli, const struct image_broker *b, const Weir__T
 	return KERR_NONE;
 }
 
-int trash_ask(struct cli *cli, const struct image_broker *b, const Weir__TrashRequest *m,
-	      const Weir__TrashEntries **out)
+/* For a request that changes nothing.  Returns Kafka's error code. */
+static int exchange(struct cli *cli, const struct image_broker *b, const Weir__TrashRequest *m,
+		    struct str *message, const Weir__TrashEntries **out)
 {
-	struct str message;
-	int error = exchange(cli, b, m, &message, out);
+	struct weir_control_response said;
+	struct cluster_part part = { .broker = b->id, .call = build_call(cli, m, &said) };
 
-	return error ? cli_fail_code(cli, error, message, "the trash of broker %d", b->id) : CLI_OK;
+	return read_response(cli, cluster_send(cli, &part, ASK_MS) ? NULL : &said, message, out);
+}
+
+/* A change takes as long as the records are large, so --timeout bounds only the connecting. */
+int trash_send_changes(struct cli *cli, struct trash_change *v, int n)
+{
+	struct sent_change {
+		struct cluster_part part;
+		struct weir_control_response said;
+		struct kafka connection;
+		enum err err;
+	} *sent = arena_must(&cli->mem, sizeof(*sent) * ((size_t)n + 1));
+	int code = CLI_OK;
+
+	for (int i = 0; i < n; i++) {
+		struct sent_change *s = &sent[i];
+
+		s->part = (struct cluster_part){ .broker = v[i].broker,
+						 .call = build_call(cli, &v[i].request, &s->said) };
+		if (!(s->err = cluster_connect(cli, &s->part, &s->connection, cli->timeout_ms)))
+			s->err =
+				kafka_send(&s->connection, &s->part.call, cli_now_ms() + CHANGE_MS);
+	}
+	for (int i = 0; i < n; i++) {
+		struct sent_change *s = &sent[i];
+		struct str message;
+		int error;
+
+		if (!s->err)
+			s->err = kafka_receive(&s->connection, &s->part.call,
+					       cli_now_ms() + CHANGE_MS);
+		connection_pool_return(&s->connection);
+		if ((error = read_response(cli, s->err ? NULL : &s->said, &message, &v[i].result)))
+			code = cli_fail_code(cli, error, message, "the trash of broker %d",
+					     v[i].broker);
+	}
+	return code;
 }
 
 int trash_collect(struct cli *cli, const struct view *v, const char *topic, struct trash_list *out)
@@ -126,30 +152,31 @@ int trash_report_missing_store(struct cli *cli)
 int trash_purge_item(struct cli *cli, const struct view *v, const struct trash_item *item,
 		     int32_t partition)
 {
+	struct trash_change *changes =
+		arena_must(&cli->mem, sizeof(*changes) * ((size_t)v->image->n_brokers + 1));
+	char **names = arena_must(&cli->mem, sizeof(*names) * ((size_t)item->n_copies + 1));
 	Weir__TrashRequest request = WEIR__TRASH_REQUEST__INIT;
-	const Weir__TrashEntries *purged;
 	bool has_one_name = true;
-	int code = CLI_OK;
+	int n = 0;
 
 	for (int32_t k = 0; k < item->n_copies; k++)
 		has_one_name &= strcmp(item->copies[k].entry->topic, item->newest->topic) == 0;
 	request.topic = has_one_name ? item->newest->topic : NULL; /* the right on it is enough */
 	request.has_purge = request.purge = true;
-	request.directories = arena_must(&cli->mem, sizeof(char *) * (size_t)item->n_copies);
 	for (int32_t i = 0; i < v->image->n_brokers; i++) {
-		const struct image_broker *b = v->image->brokers[i];
-		int failed;
+		int32_t broker = v->image->brokers[i]->id;
 
-		request.n_directories = 0;
+		request.directories = names;
 		for (const struct trash_copy *c = item->copies; c < item->copies + item->n_copies;
 		     c++)
-			if (c->broker == b->id &&
+			if (c->broker == broker &&
 			    (partition < 0 || c->entry->partition == partition))
-				request.directories[request.n_directories++] = c->entry->directory;
-		if (request.n_directories > 0 && (failed = trash_ask(cli, b, &request, &purged)))
-			code = failed;
+				*names++ = c->entry->directory;
+		if ((request.n_directories = (size_t)(names - request.directories)) > 0)
+			changes[n++] =
+				(struct trash_change){ .broker = broker, .request = request };
 	}
-	return code;
+	return trash_send_changes(cli, changes, n);
 }
 
 static void print_remnants(int32_t broker, const char *topic, const Weir__Remnants *r)

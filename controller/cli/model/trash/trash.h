@@ -16,9 +16,14 @@ must_check int trash_collect(struct cli *, const struct view *, const char *topi
 			     struct trash_list *);
 /* For a list with lacks_store: prints what is missing, and returns the exit code. */
 int trash_report_missing_store(struct cli *);
-/* An exit code, after a sentence. */
-must_check int trash_ask(struct cli *, const struct image_broker *, const Weir__TrashRequest *,
-			 const Weir__TrashEntries **out);
+
+struct trash_change { /* a request that stages or purges */
+	int32_t broker;
+	Weir__TrashRequest request;
+	const Weir__TrashEntries *result;
+};
+/* The brokers work concurrently.  Prints the errors, and returns an exit code. */
+must_check int trash_send_changes(struct cli *, struct trash_change *, int n);
 /* partition -1: all of the item. */
 must_check int trash_purge_item(struct cli *, const struct view *, const struct trash_item *,
 				int32_t partition);

@@ -17,6 +17,7 @@
 #define PARTITIONS_MAX 10000 /* what the controller creates at once */
 #define REMOTE_STORAGE "remote.storage.enable"
 #define AT_A_TIME 50 /* partitions: meanwhile the broker's trash gives no space back */
+#define PROGRESS_MS 5000
 
 struct restore {
 	struct cli *cli;
@@ -186,19 +187,16 @@ static struct trash_holder *find_holder(const struct restore *r, int32_t partiti
 	return NULL;
 }
 
-/* Afterwards the holders have the offsets that the broker really has; end -1: nothing. */
-static int stage_on_broker(const struct restore *r, const struct image_broker *b, int32_t from)
+static Weir__TrashRequest build_staging(const struct restore *r, int32_t broker, int32_t from)
 {
 	Weir__TrashRequest request = WEIR__TRASH_REQUEST__INIT;
-	const Weir__TrashEntries *staged;
 	struct trash_holder *h;
-	int code;
 
 	request.stage = arena_must(&r->cli->mem, sizeof(*request.stage) * AT_A_TIME);
 	for (int32_t p = from; p < from + AT_A_TIME; p++) {
 		Weir__TrashStage *m;
 
-		if (!(h = find_holder(r, p, b->id)))
+		if (!(h = find_holder(r, p, broker)))
 			continue;
 		m = request.stage[request.n_stage++] = arena_must(&r->cli->mem, sizeof(*m));
 		weir__trash_stage__init(m);
@@ -207,17 +205,50 @@ static int stage_on_broker(const struct restore *r, const struct image_broker *b
 		m->n_directories = h->n_directories;
 		h->end = -1;
 	}
-	if (request.n_stage == 0)
-		return CLI_OK;
-	if ((code = trash_ask(r->cli, b, &request, &staged)))
+	return request;
+}
+
+/* Afterwards the holders have the offsets that their brokers really have; end -1: nothing. */
+static int stage_partitions(const struct restore *r, int32_t from)
+{
+	struct trash_change *changes =
+		arena_must(&r->cli->mem, sizeof(*changes) * ((size_t)r->image->n_brokers + 1));
+	int n = 0, code;
+
+	for (int32_t i = 0; i < r->image->n_brokers; i++) {
+		changes[n].broker = r->image->brokers[i]->id;
+		changes[n].request = build_staging(r, changes[n].broker, from);
+		n += changes[n].request.n_stage > 0;
+	}
+	if ((code = trash_send_changes(r->cli, changes, n)))
 		return code;
-	for (size_t i = 0; i < staged->n_entries; i++)
-		if ((h = find_holder(r, staged->entries[i]->partition, b->id))) {
-			h->start = staged->entries[i]->start;
-			h->end = staged->entries[i]->end;
-			h->open_from = staged->entries[i]->open_from;
+	for (const struct trash_change *c = changes; c < changes + n; c++)
+		for (size_t i = 0; i < c->result->n_entries; i++) {
+			const Weir__TrashEntry *e = c->result->entries[i];
+			struct trash_holder *h = find_holder(r, e->partition, c->broker);
+
+			if (!h)
+				continue;
+			h->start = e->start;
+			h->end = e->end;
+			h->open_from = e->open_from;
 		}
 	return CLI_OK;
+}
+
+static int stage_topic(const struct restore *r)
+{
+	int64_t told_ms = cli_now_ms();
+	int code = CLI_OK;
+
+	for (int32_t p = 0; !code && p < r->n; p += AT_A_TIME) {
+		if (cli_now_ms() - told_ms >= PROGRESS_MS) {
+			fprintf(stderr, "checked and synced %d of %d partitions\n", p, r->n);
+			told_ms = cli_now_ms();
+		}
+		code = stage_partitions(r, p);
+	}
+	return code;
 }
 
 /* A power loss or a damaged disk may have shortened an entry: such a replica fetches from the
@@ -489,9 +520,7 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 		print_result(&r, "would be restored");
 		return CLI_OK;
 	}
-	for (int32_t i = 0; !code && i < v->image->n_brokers; i++)
-		for (int32_t p = 0; !code && p < r.n; p += AT_A_TIME)
-			code = stage_on_broker(&r, v->image->brokers[i], p);
+	code = stage_topic(&r);
 	for (int32_t p = 0; !code && p < r.n; p++)
 		code = drop_short_holders(&r, p);
 	if (code || (code = create_topic(&r, false)) || (code = check_remote_logs_kept(&r)))
