@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """trash.py - what is deleted, trimmed, expired early or truncated can be restored, until its time is over or the disk runs short."""
+import base64
 import glob
 import os
 import shutil
@@ -412,6 +413,58 @@ def a_removed_directory_is_in_no_checkpoint():
         expect("moved" not in read_checkpoint(1), "the checkpoint lists a removed directory")
         delete(c, "purged", "--purge")
         wait_for(lambda: "purged" not in read_checkpoint(2), 30, "a checkpoint without the purged topic")
+
+
+def find_staged_path(c, topic, folder):
+    """The name that a restore gives to partition 0 before it creates the topic."""
+    topic_id = base64.urlsafe_b64decode(c.json("topics", "list", topic)["items"][0]["id"] + "==")
+    return f"{folder}/__restore-0.{topic_id.hex()}-stray"
+
+
+def delete_and_wait(c, topic):
+    delete(c, topic)
+    wait_for(lambda: (topic, "deleted") in reasons(c), 30, "the topic in the trash")
+
+
+@test
+def a_restore_that_was_killed_after_its_rename_can_be_repeated():
+    with Cluster(1) as c:
+        c.create("t", rf=1)
+        written = write(c, "t", 10)
+        staged = find_staged_path(c, "t", f"{c.nodes[1]['dir']}/data")
+        delete_and_wait(c, "t")
+        c.kill(1)
+        os.rename(*entries(c, 1, "t-0.*-delete"), staged)
+        c.restart(1)
+        expect_eq(reasons(c), [("t", "deleted")], "the trash")
+        c.weir("topics", "undelete", "t")
+        expect_eq(values(c, "t"), written, "the records")
+
+
+@test
+def leftovers_of_a_restore_neither_block_nor_replace_the_next_one():
+    for is_elsewhere in False, True:
+        with Cluster(1) as c:
+            top = c.nodes[1]["dir"]
+            with open(f"{top}/broker.properties", "a") as f:
+                f.write(f"log.dirs={top}/data,{top}/more\n")
+            c.restart(1)
+            c.create("t", rf=1)
+            written = write(c, "t", 10)
+            home = os.path.dirname(*entries(c, 1, "t-0"))
+            other = next(folder for folder in (f"{top}/data", f"{top}/more") if folder != home)
+            staged = find_staged_path(c, "t", other if is_elsewhere else home)
+            delete_and_wait(c, "t")
+            shutil.copytree(*entries(c, 1, "t-0.*-delete"), f"{c.dir}/leftover")
+            c.weir("topics", "undelete", "t")
+            written += write(c, "t", 5)
+            delete_and_wait(c, "t")
+            os.rename(f"{c.dir}/leftover", staged)
+            c.weir("topics", "undelete", "t")
+            expect_eq(values(c, "t"), written, "the records")
+            expect_eq(reasons(c), [("t", "stray")], "the trash")
+            c.weir("trash", "purge", "t", "--yes")
+            expect_eq(entries(c, 1, "*-stray"), [], "directories after the purge")
 
 
 if __name__ == "__main__":

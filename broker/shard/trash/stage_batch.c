@@ -1,11 +1,16 @@
 /* stage_batch.c - see stage_batch.h. */
 #include "broker/shard/trash/stage_batch.h"
 
+#include "broker/shard/dirs/dirs.h"
+#include "broker/shard/trash/trash_space.h"
 #include "common/base/uuid_pb.h"
 
-void stage_batch_init(struct stage_batch *b, struct arena *mem, size_t tasks_max)
+void stage_batch_init(struct stage_batch *b, const struct broker *broker, int dir,
+		      struct arena *mem, size_t tasks_max)
 {
-	*b = (struct stage_batch){ .tasks = arena_must(mem, sizeof(*b->tasks) * (tasks_max + 1)) };
+	*b = (struct stage_batch){ .broker = broker,
+				   .dir = dir,
+				   .tasks = arena_must(mem, sizeof(*b->tasks) * (tasks_max + 1)) };
 }
 
 static bool has_partition(const struct stage_batch *b, int32_t partition)
@@ -16,13 +21,42 @@ static bool has_partition(const struct stage_batch *b, int32_t partition)
 	return false;
 }
 
-enum err stage_batch_add(struct stage_batch *b, const Weir__TrashStage *m,
-			 const struct trash_source *sources, struct uuid unique)
+/* An interrupted restore may have left an older replica under the name that this one needs.  In
+ * another log directory it could be adopted instead of this one. */
+static enum err free_name(struct trash_index *x, const struct stage_task *t,
+			  const struct trash_row *source, struct prng *prng)
 {
-	struct stage_task task = { .request = m, .sources = sources, .unique = unique };
+	char name[LOGDIR_NAME_MAX];
+	struct trash_row *row;
 
-	if (!uuid_of(&m->topic_id, &task.topic_id) || has_partition(b, sources->entry->partition))
+	trash_stage_format_name(t->topic_id, t->sources->entry->partition, name);
+	row = strmap_find(&x->rows, str_of(name));
+	return row && row != source ? trash_index_set_aside(x, row, prng_uuid(prng)) : ERR_OK;
+}
+
+enum err stage_batch_add(struct stage_batch *b, struct trash_index *x, const Weir__TrashStage *m,
+			 const struct trash_source *v, struct prng *prng)
+{
+	struct stage_task task = { .request = m, .sources = v };
+	size_t last = m->n_directories - 1;
+	const struct trash_row *source;
+	int64_t bytes = 0;
+	enum err e;
+
+	if (!uuid_of(&m->topic_id, &task.topic_id) || has_partition(b, v->entry->partition))
 		return ERR_INVALID;
+	if (v[last].root != x->root)
+		return free_name(x, &task, NULL, prng);
+	if (!(source = strmap_find(&x->rows, str_of(m->directories[last]))))
+		return ERR_NOT_FOUND;
+	for (size_t i = 0; i <= last; i++)
+		bytes += trash_stage_copies(v[i].entry) ? v[i].entry->bytes : 0;
+	b->copied_bytes += bytes;
+	if (bytes > 0 && trash_is_short(b->broker, b->dir, b->copied_bytes))
+		return ERR_NOSPACE;
+	if ((e = free_name(x, &task, source, prng)))
+		return e;
+	task.unique = prng_uuid(prng);
 	b->tasks[b->n_tasks++] = task;
 	return ERR_OK;
 }
@@ -51,8 +85,7 @@ static void end_worker(struct job *job)
 		b->done(b);
 }
 
-void stage_batch_submit(struct stage_batch *b, struct env *env, int disk,
-			void (*done)(struct stage_batch *))
+void stage_batch_submit(struct stage_batch *b, struct env *env, void (*done)(struct stage_batch *))
 {
 	ASSERT(b->n_tasks > 0);
 	b->done = done;
@@ -61,7 +94,9 @@ void stage_batch_submit(struct stage_batch *b, struct env *env, int disk,
 		struct stage_worker *w = &b->workers[i];
 
 		w->batch = b;
-		w->job = (struct job){ .work = run_tasks, .done = end_worker, .disk = disk };
+		w->job = (struct job){ .work = run_tasks,
+				       .done = end_worker,
+				       .disk = dirs_get_disk(b->dir) };
 		env_submit(env, &w->job);
 	}
 }

@@ -5,6 +5,8 @@
 #pragma once
 #include <stdatomic.h>
 
+#include "broker/shard/base/broker.h"
+#include "broker/shard/trash/trash_index.h"
 #include "broker/shard/trash/trash_stage.h"
 #include "common/base/arena.h"
 #include "common/env/env.h"
@@ -21,6 +23,9 @@ struct stage_task {
 };
 
 struct stage_batch {
+	const struct broker *broker;
+	int dir;
+	int64_t copied_bytes;
 	struct stage_task *tasks;
 	size_t n_tasks;
 	void (*done)(struct stage_batch *); /* on the submitting shard, after the last job */
@@ -34,11 +39,14 @@ struct stage_batch {
 	} workers[STAGE_BATCH_JOBS];
 };
 
-void stage_batch_init(struct stage_batch *, struct arena *, size_t tasks_max);
-/* ERR_INVALID: the topic id is malformed, or the batch has this partition already, so that two jobs
- * could work on one directory.  The arguments must outlast the batch. */
-must_check enum err stage_batch_add(struct stage_batch *, const Weir__TrashStage *,
-				    const struct trash_source *, struct uuid unique);
+void stage_batch_init(struct stage_batch *, const struct broker *, int dir, struct arena *,
+		      size_t tasks_max);
+/* For each replica of the request, in the job that has the directory's index.  It becomes a task if
+ * its last source is in this directory; earlier ones lie elsewhere if it has moved.  The request
+ * and the sources must outlast the batch.  ERR_INVALID: the topic id is malformed, or the batch has
+ * this partition already, so that two jobs could work on the same files. */
+must_check enum err stage_batch_add(struct stage_batch *, struct trash_index *,
+				    const Weir__TrashStage *, const struct trash_source *,
+				    struct prng *);
 /* The batch must have a task. */
-void stage_batch_submit(struct stage_batch *, struct env *, int disk,
-			void (*done)(struct stage_batch *));
+void stage_batch_submit(struct stage_batch *, struct env *, void (*done)(struct stage_batch *));

@@ -293,8 +293,10 @@ static void refuse(struct operation *op, enum kerr error, struct str message)
 static void refuse_staging(struct operation *op, const Weir__TrashStage *m, enum err e)
 {
 	refuse(op, KERR_KAFKA_STORAGE_ERROR,
-	       arena_printf(&op->mem, "%.255s cannot be prepared: %s",
-			    m->n_directories > 0 ? m->directories[0] : "", err_text(e)));
+	       arena_printf(&op->mem, "%.255s cannot be prepared: %s%s",
+			    m->n_directories > 0 ? m->directories[0] : "", err_text(e),
+			    e == ERR_NOT_FOUND ? "; another restore or a purge may have taken it"
+					       : ""));
 }
 
 static void check_sources(struct operation *op)
@@ -378,7 +380,8 @@ static void start_step(struct trash *t, struct operation *op)
 	} else if (!t->dirs[op->dir].is_busy) {
 		op->is_running = true;
 		if (op->phase == PHASE_STAGE)
-			stage_batch_init(&op->batch, &op->mem, op->request->n_stage);
+			stage_batch_init(&op->batch, t->broker, op->dir, &op->mem,
+					 op->request->n_stage);
 		submit_job(&t->dirs[op->dir], op);
 	}
 }
@@ -468,7 +471,7 @@ static void finish_job(struct job *job)
 
 	if (op && op == d->trash->operation && op->phase == PHASE_STAGE && !op->error &&
 	    op->batch.n_tasks > 0 && !d->trash->is_stopped)
-		stage_batch_submit(&op->batch, d->trash->env, job->disk, finish_staging);
+		stage_batch_submit(&op->batch, d->trash->env, finish_staging);
 	else
 		release_dir(d);
 }
@@ -627,28 +630,12 @@ static void find_sources(struct operation *op, struct trash_index *x)
 	}
 }
 
-/* A replica is staged in the directory of its last source.  Earlier ones lie elsewhere if it has
- * moved. */
-static void plan_staging(struct operation *op, const struct trash_index *x)
+static void plan_staging(struct operation *op, struct trash_index *x)
 {
-	int64_t bytes = 0;
-
 	for (size_t i = 0; i < op->request->n_stage && !op->error; i++) {
 		const Weir__TrashStage *m = op->request->stage[i];
-		const struct trash_source *v = op->sources[i];
-		int64_t before = bytes;
-		enum err e;
+		enum err e = stage_batch_add(&op->batch, x, m, op->sources[i], &op->prng);
 
-		if (v[m->n_directories - 1].root != x->root)
-			continue;
-		for (size_t k = 0; k < m->n_directories; k++)
-			bytes += trash_stage_copies(v[k].entry) ? v[k].entry->bytes : 0;
-		if (!strmap_find(&x->rows, str_of(m->directories[m->n_directories - 1])))
-			e = ERR_NOT_FOUND;
-		else if (bytes > before && trash_is_short(op->trash->broker, op->dir, bytes))
-			e = ERR_NOSPACE;
-		else
-			e = stage_batch_add(&op->batch, m, v, prng_uuid(&op->prng));
 		if (e)
 			refuse_staging(op, m, e);
 	}

@@ -8,6 +8,7 @@
 #include "broker/log/trash_files.h"
 #include "broker/shard/trash/trash_manifest.h"
 #include "broker/shard/trash/trash_stage.h"
+#include "common/base/log.h"
 #include "common/base/uuid_pb.h"
 
 #define BLOCK_BYTES 4096 /* of most file systems */
@@ -80,6 +81,18 @@ static enum err describe_stray(struct env *env, const char *path, struct trash_r
 	return row->entry ? ERR_OK : ERR_NOT_FOUND;
 }
 
+/* The manifest names another directory.  It still describes the records if a staging was
+ * interrupted after its rename; otherwise it is a leftover. */
+static enum err adopt_manifest(struct trash_row *row)
+{
+	Weir__TrashEntry *read = row->entry, renamed = *read;
+
+	renamed.directory = row->name;
+	row->entry = trash_stage_is_name(row->name) ? trash_manifest_clone(&renamed) : NULL;
+	trash_manifest_free(read);
+	return row->entry ? ERR_OK : ERR_NOT_FOUND;
+}
+
 /* ERR_NOT_FOUND: it is no entry, or not yet. */
 static enum err read_row(struct trash_index *x, struct trash_row *row, enum trash_scan how)
 {
@@ -91,11 +104,8 @@ static enum err read_row(struct trash_index *x, struct trash_row *row, enum tras
 		return ERR_OK;
 	snprintf(path, sizeof(path), "%s/%s", x->root, row->name);
 	e = trash_manifest_read(x->env, path, &row->entry);
-	if (!e && strcmp(row->entry->directory, row->name) != 0) {
-		trash_manifest_free(row->entry);
-		row->entry = NULL;
-		e = ERR_NOT_FOUND;
-	}
+	if (!e && strcmp(row->entry->directory, row->name) != 0)
+		e = adopt_manifest(row);
 	if (e == ERR_NOT_FOUND && is_stray)
 		e = describe_stray(x->env, path, row);
 	if (e)
@@ -192,6 +202,23 @@ enum err trash_index_remove(struct trash_index *x, struct trash_row *row)
 	if (e != ERR_NOFILES && e != ERR_NOSPACE)
 		trash_index_forget(x, row);
 	return e == ERR_NOT_FOUND ? ERR_OK : e;
+}
+
+enum err trash_index_set_aside(struct trash_index *x, struct trash_row *row, struct uuid unique)
+{
+	char name[LOGDIR_NAME_MAX], aside[LOGDIR_NAME_MAX];
+	char from[SMALL_PATH_MAX], to[SMALL_PATH_MAX];
+	enum err e;
+
+	snprintf(name, sizeof(name), "%s-%d", row->entry->topic, row->entry->partition);
+	logdir_retired_name(name, unique, LOGDIR_STRAY, aside);
+	snprintf(from, sizeof(from), "%s/%s", x->root, row->name);
+	snprintf(to, sizeof(to), "%s/%s", x->root, aside);
+	if ((e = x->env->files->rename(x->env, from, to)))
+		return e;
+	log_warn("trash", "the replica of an interrupted restore was put aside", F_Z("as", to));
+	trash_index_forget(x, row);
+	return x->env->files->sync_dir(x->env, x->root);
 }
 
 void trash_index_forget(struct trash_index *x, struct trash_row *row)

@@ -32,6 +32,9 @@ enum trash_scan {
 must_check enum err trash_index_scan(struct trash_index *, enum trash_scan);
 /* From the index, and from the disk.  ERR_NOFILES, ERR_NOSPACE: the row stays, for a retry. */
 must_check enum err trash_index_remove(struct trash_index *, struct trash_row *);
+/* Renames it to a -stray directory of its topic, which the next scan reads. */
+must_check enum err trash_index_set_aside(struct trash_index *, struct trash_row *,
+					  struct uuid unique);
 void trash_index_forget(struct trash_index *, struct trash_row *); /* the next scan reads it */
 /* Shards extend the entries of trims without notice: reads the current end, size and rank. */
 must_check enum err trash_index_refresh(struct trash_index *, struct trash_row *);

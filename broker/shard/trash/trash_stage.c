@@ -104,7 +104,8 @@ static bool belong_together(const struct trash_source *v, size_t n)
 	return true;
 }
 
-/* The rename comes before the manifest, which names the directory: in between it is a stray. */
+/* The rename comes before the manifest, which names the directory: in between it is an entry
+ * that must be staged again. */
 static enum err finish_stage(struct env *env, const char *root, const char *from,
 			     struct uuid topic_id, const Weir__TrashEntry *staged)
 {
