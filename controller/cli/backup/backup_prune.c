@@ -162,8 +162,7 @@ static int keep_fallbacks(struct backup_dir *d, const Weir__BackupManifest *newe
 		if (damage && !(code = backup_dir_check_store(d))) {
 			fprintf(stderr,
 				"warning: generation %lld is damaged, so those before it stay, "
-				"from "
-				"%lld on: %s\n",
+				"from %lld on: %s\n",
 				(long long)g->number, (long long)first->number,
 				text_of_user(d->cli, damage));
 			*damaged_base = first->number;

@@ -274,7 +274,7 @@ static int compare_generations(const void *a, const void *b)
 	return (x->object_id > y->object_id) - (x->object_id < y->object_id);
 }
 
-/* Takes the last manifest of each generation.  Only for readers: a writer would remove the files of
+/* Takes the last manifest of each generation; there must be one.  Only for readers: a writer would remove the files of
  * a generation that the listing has missed. */
 static void adopt_listed_manifests(struct backup_store *s)
 {
@@ -286,6 +286,7 @@ static void adopt_listed_manifests(struct backup_store *s)
 		if (parse_manifest_key(s, slot->key.at, &g))
 			BACKUP_PUSH(&s->mem, all.generations, all.n_generations,
 				    memcpy(arena_must(&s->mem, sizeof(g)), &g, sizeof(g)));
+	ASSERT(all.n_generations > 0);
 	qsort(all.generations, all.n_generations, sizeof(Weir__BackupGeneration *),
 	      compare_generations);
 	for (size_t i = 0; i < all.n_generations; i++)

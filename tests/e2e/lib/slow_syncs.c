@@ -2,7 +2,6 @@
  *
  * SLOW_SYNCS names a file.  While it exists, each sync waits, and appends "+ PID PATH" to it at its
  * start and "- PID PATH" at its end. */
-#define _GNU_SOURCE
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
