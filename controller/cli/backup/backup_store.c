@@ -274,8 +274,8 @@ static int compare_generations(const void *a, const void *b)
 	return (x->object_id > y->object_id) - (x->object_id < y->object_id);
 }
 
-/* Takes the last manifest of each generation; there must be one.  Only for readers: a writer would remove the files of
- * a generation that the listing has missed. */
+/* Takes the last manifest of each generation; there must be one.  Only for readers: a writer would
+ * remove the files of a generation that the listing has missed. */
 static void adopt_listed_manifests(struct backup_store *s)
 {
 	Weir__BackupCatalog all = WEIR__BACKUP_CATALOG__INIT;
