@@ -342,19 +342,31 @@ static void send_answer(struct session *s, const Weir__HeartbeatAnswer *a)
 
 /* Fenced brokers do not count: clients are not sent to them.  Nor do those with a hung disk, which
  * may never finish opening a log. */
+static bool is_lagging(struct node *n, const struct image_broker *b, int64_t end)
+{
+	const struct link *l = link_of(n, b->id);
+
+	return !b->is_fenced && b->hung_dirs == 0 && (l == NULL || l->applied < end);
+}
+
 bool links_applied(struct node *n, int64_t end, int32_t but)
 {
 	const struct image *im = n->stable;
 
-	for (int32_t i = 0; i < im->n_brokers; i++) {
-		const struct image_broker *b = im->brokers[i];
-		const struct link *l = link_of(n, b->id);
-
-		if (!b->is_fenced && b->hung_dirs == 0 && b->id != but &&
-		    (l == NULL || l->applied < end))
+	for (int32_t i = 0; i < im->n_brokers; i++)
+		if (im->brokers[i]->id != but && is_lagging(n, im->brokers[i], end))
 			return false;
-	}
 	return true;
+}
+
+void links_list_lagging(struct node *n, int64_t end, struct arena *mem, Weir__Status *out)
+{
+	const struct image *im = n->stable;
+
+	out->lagging_brokers = arena_must(mem, sizeof(int32_t) * ((size_t)im->n_brokers + 1));
+	for (int32_t i = 0; i < im->n_brokers; i++)
+		if (is_lagging(n, im->brokers[i], end))
+			out->lagging_brokers[out->n_lagging_brokers++] = im->brokers[i]->id;
 }
 
 /* Somebody applied more: perhaps the last thing a leaving broker waited for. */

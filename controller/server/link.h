@@ -60,6 +60,7 @@ void link_asks(const struct session *, const Weir__Request *, struct ctl_cmd *);
 void link_heartbeat(struct session *, const Weir__Heartbeat *);
 /* Every broker that is not fenced has applied the log up to end; but: not asked, -1 none. */
 bool links_applied(struct node *, int64_t end, int32_t but);
+void links_list_lagging(struct node *, int64_t end, struct arena *, Weir__Status *out);
 /* The command, and whom no unclean election may pass over: brokers that came, or went, a moment
  * ago. */
 void links_await(struct node *, struct arena *, const struct ctl_cmd *, struct ctl_cmd *out);

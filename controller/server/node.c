@@ -300,13 +300,17 @@ static void parked_free(struct parked *p)
 	mem_free(p);
 }
 
-/* It is committed; a broker that is slow to apply it does not make it less true. */
+/* The change is committed, so the request has succeeded even if a broker is slow to apply it. */
+static void stop_waiting(struct parked *p)
+{
+	list_remove(&p->in_list);
+	links_list_lagging(p->node, p->end, &p->arena, &p->result.status);
+	reply(p);
+}
+
 static void on_deadline(void *arg)
 {
-	struct parked *p = arg;
-
-	list_remove(&p->in_list);
-	reply(p);
+	stop_waiting(arg);
 }
 
 /* This controller is not active any more.  Whether what is parked happens is not known here; what
@@ -318,10 +322,8 @@ void node_resign_parked(struct node *n)
 			node_refuse(n, p->rpc, p->id);
 		parked_free(p);
 	}
-	LIST_FOR (p, &n->applying, struct parked, in_list) {
-		list_remove(&p->in_list);
-		reply(p);
-	}
+	LIST_FOR (p, &n->applying, struct parked, in_list)
+		stop_waiting(p);
 }
 
 /* A broker applied more, or is fenced and counts no longer. */

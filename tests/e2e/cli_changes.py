@@ -8,7 +8,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import NEVER_FENCED, WEIR, Cluster, expect, expect_eq, main, test, wait_for
 
 
 def produce(c, topic, n, broker=None):
@@ -18,6 +18,20 @@ def produce(c, topic, n, broker=None):
 
 def replicas(c, topic):
     return [p["replicas"] for p in c.json("partitions", "list", topic)["items"]]
+
+
+@test
+def a_change_names_the_brokers_that_have_not_applied_it():
+    with Cluster(3, controller_conf=NEVER_FENCED) as c:
+        through_1 = ("-b", c.nodes[1]["address"])
+        expect_eq(c.weir("topics", "create", "t", "--replicas", "1", *through_1).stderr, "", "notes while all brokers respond")
+        c.pause(3)
+        for change in (("topics", "create", "u", "--replicas", "1"), ("configs", "set", "topics/t", "segment.ms=900000"),
+                       ("quotas", "set", "--client-id", "a", "produce=1MB/s"), ("topics", "alter", "t", "-p", "2")):
+            notes = c.weir(*change, "--wait", "300ms", *through_1).stderr
+            expect("3 had not applied it" in notes, f"{change}: {notes}")
+        expect_eq(c.weir("topics", "create", "v", "--replicas", "1", "--no-wait", *through_1).stderr, "", "notes without a wait")
+        c.resume(3)
 
 
 @test

@@ -40,6 +40,7 @@ static struct target active_of(struct cli *, const Weir__Status *);
 static int call(struct cli *, enum metadata_need, const Weir__Request *, const char *what,
 		Weir__Response **);
 static int check_status(struct cli *, const Weir__Response *, const char *what);
+static void note_lagging_brokers(struct cli *, const Weir__Status *);
 static bool is_from_standby(const Weir__Status *);
 static const char *describe_standby(struct cli *, const Weir__Status *);
 static bool is_look(const Weir__Request *);
@@ -148,7 +149,19 @@ static int call(struct cli *cli, enum metadata_need need, const Weir__Request *r
 		fprintf(stderr, "note: %s\n", describe_standby(cli, status));
 		cli->is_standby_told = true;
 	}
+	note_lagging_brokers(cli, status);
 	return CLI_OK;
+}
+
+static void note_lagging_brokers(struct cli *cli, const Weir__Status *s)
+{
+	if (s->n_lagging_brokers == 0 || !cli->cmd) /* Kafka's tools print no notes */
+		return;
+	fprintf(stderr,
+		"note: the change is committed, but %s %s had not applied it when the wait ended; "
+		"see: weir cluster health\n",
+		s->n_lagging_brokers == 1 ? "broker" : "brokers",
+		text_of_ids(cli, s->lagging_brokers, (int)s->n_lagging_brokers));
 }
 
 /* A controller that is not active serves reads too, however far it lags. */
