@@ -202,6 +202,32 @@ static void print_text(const struct verify_run *r)
 	}
 }
 
+static void print_result(const struct verify_run *r, const struct checked_generation *last)
+{
+	if (r->dir.cli->format == FORMAT_JSON || r->dir.cli->format == FORMAT_JSONL)
+		print_json(r, last);
+	else
+		print_text(r);
+}
+
+/* The newest manifest is unreadable, so the user must choose among the earlier generations. */
+static void verify_fallbacks(struct verify_run *r)
+{
+	const struct checked_generation *last = NULL;
+
+	add_problem(r, &(struct checked_generation){ 0 },
+		    get_file(r, backup_dir_manifest_path(&r->dir, 0)), "cannot be read");
+	backup_progress_begin(&r->scan.progress, r->dir.cli, "verified");
+	for (int i = 0; i < r->dir.n_earlier; i++) {
+		verify_earlier(r, r->dir.earlier[i]);
+		if (r->generations[i]->cluster_id)
+			last = r->generations[i];
+	}
+	backup_progress_end(&r->scan.progress);
+	if (last && !backup_dir_check_store(&r->dir))
+		print_result(r, last);
+}
+
 static int verify_directory(struct verify_run *r, const Weir__BackupManifest *m)
 {
 	struct cli *cli = r->dir.cli;
@@ -216,10 +242,7 @@ static int verify_directory(struct verify_run *r, const Weir__BackupManifest *m)
 	backup_progress_end(&r->scan.progress);
 	if ((code = backup_dir_check_store(&r->dir)))
 		return code;
-	if (cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL)
-		print_json(r, last);
-	else
-		print_text(r);
+	print_result(r, last);
 	if (r->n_damaged == 0)
 		return r->dir.damaged_commit
 			       ? cli_fail(cli, CLI_FAILED,
@@ -286,9 +309,12 @@ int cmd_backup_verify(struct cli *cli)
 	if (generation && cli_switch(cli, "all"))
 		return cli_fail(cli, CLI_USAGE, "give either --all or --generation");
 	begin_run(&r, cli);
-	if (!(code = backup_dir_open(&r.dir, cli, cli->args[0], false)) &&
-	    !(code = backup_dir_load(&r.dir, generation, &m)))
-		code = verify_directory(&r, m);
+	if (!(code = backup_dir_open(&r.dir, cli, cli->args[0], false))) {
+		if (!(code = backup_dir_load(&r.dir, generation, &m)))
+			code = verify_directory(&r, m);
+		else if (cli_switch(cli, "all") && r.dir.n_earlier > 0)
+			verify_fallbacks(&r);
+	}
 	backup_dir_close(&r.dir);
 	end_run(&r);
 	return code;
