@@ -4,7 +4,9 @@
 The tests count syncs instead of measuring time."""
 import contextlib
 import os
+import signal
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
 
@@ -78,6 +80,22 @@ def brokers_and_their_threads_restore_a_topic_concurrently():
         expect_eq(sorted(consume(c, "wide").split()), records, "the restored records")
 
 
+@test
+def a_half_made_copy_of_trimmed_records_is_purged_with_its_topic():
+    with start_cluster(1) as c:
+        fill_topic(c, 1)
+        c.weir("topics", "trim", "wide", "--before", "latest", "--yes")
+        data = Path(c.nodes[1]["dir"], "data")
+        with slow_down(c), ThreadPoolExecutor() as pool:
+            pool.submit(c.weir, "trash", "restore", "wide", "--as", "copy", check=False)
+            wait_for(lambda: any(data.glob("__restore-*")), 60, "the copy")
+            os.kill(c.nodes[1]["pid"], signal.SIGKILL)
+        c.restart(1)
+        expect_eq({item["topic"] for item in c.json("trash", "list")["items"]}, {"wide"}, "topics in the trash")
+        c.weir("trash", "purge", "wide", "--yes")
+        expect_eq(list(data.glob("__*-*.*")), [], "directories after the purge")
+
+
 def expect_no_wait_for_flood(c, cause_flood, path):
     """Each of 800 partitions gets a job with a sync of `path`, and a synced write overtakes most of them."""
     c.create("synced", rf=1, flush_ack="fsync")
@@ -89,7 +107,9 @@ def expect_no_wait_for_flood(c, cause_flood, path):
         wait_for(lambda: len(list_syncs(path)) >= 100, 120, "the jobs to begin")
         before = len(list_syncs(path))
         send_ok(p, "synced", b"second", seconds=120)
-        waited_for = (len(list_syncs(path)) - before) // 2
+        after = len(list_syncs(path))
+        wait_for(lambda: len(list_syncs(path)) >= after + 20, 60, "jobs that the write has overtaken")
+    waited_for = (after - before) // 2
     expect(waited_for < 400, f"the write waited for the syncs of {waited_for} other partitions")
 
 

@@ -104,9 +104,10 @@ static bool belong_together(const struct trash_source *v, size_t n)
 	return true;
 }
 
-/* The rename comes before the manifest, which names the directory: in between it is an entry
- * that must be staged again. */
-static enum err finish_stage(struct env *env, const char *root, const char *from,
+/* The manifest names the directory, and a start removes a -delete directory that it does not name.
+ * So a whole replica is renamed first, and in between is an entry that must be staged again.  A
+ * copy is renamed last, because only the manifest says which topic its records belong to. */
+static enum err finish_stage(struct env *env, const char *root, const char *from, bool is_copy,
 			     struct uuid topic_id, const Weir__TrashEntry *staged)
 {
 	bool has_records = staged->end > 0;
@@ -119,10 +120,12 @@ static enum err finish_stage(struct env *env, const char *root, const char *from
 		e = partition_meta_write(env, from, topic_id);
 	else if (has_records)
 		e = partition_meta_sync(env, from);
+	if (!e && is_copy)
+		e = trash_manifest_write(env, from, staged, has_records);
 	if (e || (e = env->files->rename(env, from, to)) ||
 	    (has_records && (e = env->files->sync_dir(env, root))))
 		return e;
-	return trash_manifest_write(env, to, staged, has_records);
+	return is_copy ? ERR_OK : trash_manifest_write(env, to, staged, has_records);
 }
 
 /* No checkpoint has the log start of a replica that has just been restored. */
@@ -159,7 +162,7 @@ enum err trash_stage(struct env *env, const struct trash_source *v, size_t n, st
 		e = copy_sources(env, v, n, path, &staged);
 	staged.has_compacted = true;
 	if (!e && !(e = recover_log(env, path, is_log_start ? last->root : NULL, &staged)))
-		e = finish_stage(env, last->root, path, topic_id, &staged);
+		e = finish_stage(env, last->root, path, is_copy, topic_id, &staged);
 	if (e && is_copy && logdir_remove(env, last->root, copy))
 		log_warn("trash", "an incomplete copy stays until the next start",
 			 F_Z("path", path));

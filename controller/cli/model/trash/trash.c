@@ -28,20 +28,21 @@ static struct kafka_call build_call(struct cli *cli, const Weir__TrashRequest *m
 	return requests_build_control(&cli->mem, &request, out);
 }
 
-/* Returns Kafka's error code.  `said` is NULL if there is no response. */
-static int read_response(struct cli *cli, const struct weir_control_response *said,
+/* Returns Kafka's error code.  `control` is NULL if there is no response. */
+static int read_response(struct cli *cli, const struct weir_control_response *control,
 			 struct str *message, const Weir__TrashEntries **out)
 {
 	const Weir__Response *response;
 
 	*message = STR("it does not respond");
-	if (!said)
+	if (!control)
 		return KERR_NETWORK_EXCEPTION;
-	*message = said->error_code == KERR_INVALID_REQUEST ? STR("it is too old to have a trash")
-							    : said->error_message;
-	if (said->error_code)
-		return said->error_code;
-	response = requests_unpack_control(&cli->mem, said, WEIR__RESPONSE__BODY_TRASH);
+	*message = control->error_code == KERR_INVALID_REQUEST
+			   ? STR("it is too old to have a trash")
+			   : control->error_message;
+	if (control->error_code)
+		return control->error_code;
+	response = requests_unpack_control(&cli->mem, control, WEIR__RESPONSE__BODY_TRASH);
 	*message = STR("its response is invalid");
 	if (!response)
 		return KERR_UNKNOWN_SERVER_ERROR;
@@ -57,10 +58,10 @@ static int read_response(struct cli *cli, const struct weir_control_response *sa
 static int exchange(struct cli *cli, const struct image_broker *b, const Weir__TrashRequest *m,
 		    struct str *message, const Weir__TrashEntries **out)
 {
-	struct weir_control_response said;
-	struct cluster_part part = { .broker = b->id, .call = build_call(cli, m, &said) };
+	struct weir_control_response control;
+	struct cluster_part part = { .broker = b->id, .call = build_call(cli, m, &control) };
 
-	return read_response(cli, cluster_send(cli, &part, ASK_MS) ? NULL : &said, message, out);
+	return read_response(cli, cluster_send(cli, &part, ASK_MS) ? NULL : &control, message, out);
 }
 
 /* A change takes as long as the records are large, so --timeout bounds only the connecting. */
@@ -68,7 +69,7 @@ int trash_send_changes(struct cli *cli, struct trash_change *v, int n)
 {
 	struct sent_change {
 		struct cluster_part part;
-		struct weir_control_response said;
+		struct weir_control_response control;
 		struct kafka connection;
 		enum err err;
 	} *sent = arena_must(&cli->mem, sizeof(*sent) * ((size_t)n + 1));
@@ -77,8 +78,9 @@ int trash_send_changes(struct cli *cli, struct trash_change *v, int n)
 	for (int i = 0; i < n; i++) {
 		struct sent_change *s = &sent[i];
 
-		s->part = (struct cluster_part){ .broker = v[i].broker,
-						 .call = build_call(cli, &v[i].request, &s->said) };
+		s->part = (struct cluster_part){
+			.broker = v[i].broker, .call = build_call(cli, &v[i].request, &s->control)
+		};
 		if (!(s->err = cluster_connect(cli, &s->part, &s->connection, cli->timeout_ms)))
 			s->err =
 				kafka_send(&s->connection, &s->part.call, cli_now_ms() + CHANGE_MS);
@@ -92,7 +94,8 @@ int trash_send_changes(struct cli *cli, struct trash_change *v, int n)
 			s->err = kafka_receive(&s->connection, &s->part.call,
 					       cli_now_ms() + CHANGE_MS);
 		connection_pool_return(&s->connection);
-		if ((error = read_response(cli, s->err ? NULL : &s->said, &message, &v[i].result)))
+		if ((error = read_response(cli, s->err ? NULL : &s->control, &message,
+					   &v[i].result)))
 			code = cli_fail_code(cli, error, message, "the trash of broker %d",
 					     v[i].broker);
 	}
