@@ -184,11 +184,13 @@ static struct controller_probe *assign_probe(struct controller_search *s,
 	return spare;
 }
 
+/* On a slow link one message may take many heartbeats, and a new connection would start it over. */
 static bool is_silent(const struct ctllink *l)
 {
 	int64_t timeout_us = (int64_t)BEATS_UNHEARD * l->broker->conf->heartbeat_ms * 1000;
 
-	return l->state == CTL_REGISTERED && env_mono_us(l->env) - l->heard_us > timeout_us;
+	return l->state == CTL_REGISTERED &&
+	       env_mono_us(l->env) - i64_max(l->heard_us, rpc_get_heard_us(l->rpc)) > timeout_us;
 }
 
 static bool is_slow_in(const struct ctllink *l, enum ctl_state state)

@@ -190,6 +190,11 @@ int64_t rpc_pending(const struct rpc *r)
 	return r->conn ? r->env->peers->pending(r->conn) : 0;
 }
 
+int64_t rpc_get_heard_us(const struct rpc *r)
+{
+	return r->conn ? r->env->peers->heard_us(r->conn) : 0;
+}
+
 /* "Equal jitter": half of the wait is fixed, half is drawn. */
 int64_t rpc_backoff_ms(struct prng *p, int n, int64_t base_ms, int64_t max_ms)
 {

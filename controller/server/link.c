@@ -266,6 +266,10 @@ void link_heartbeat(struct session *s, const Weir__Heartbeat *m)
 	suspects_beat(l, m);
 	clocks_note_broker(s->node, &l->clock, m);
 	l->applied = i64_max(l->applied, m->metadata_offset);
+	if (l->applied >= l->due_offset) {
+		l->due_offset = s->node->stable->offset;
+		l->due_us = l->contact_us;
+	}
 	condition_keep(&l->condition, m->condition);
 	l->want_shutdown = m->has_want_shutdown && m->want_shutdown;
 	switch (beat) {

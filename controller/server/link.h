@@ -24,6 +24,7 @@ struct link {
 	struct session *session;                 /* NULL: not connected */
 	bool is_streaming;                       /* the registration is committed and answered */
 	int64_t sent, applied;                   /* offsets: the next record to send, to apply */
+	int64_t due_offset, due_us;              /* a committed offset to apply, and since when */
 	int64_t contact_us;
 	int64_t heartbeat_us;                    /* the last one of this session; 0: none */
 	struct peer_clock clock;

@@ -147,6 +147,9 @@ static void describe_broker(struct node *n, const struct image_broker *b, Weir__
 	out->has_last_contact_ms = out->has_metadata_offset = true;
 	out->last_contact_ms = (env_mono_us(n->env) - l->contact_us) / 1000;
 	out->metadata_offset = l->applied;
+	out->has_metadata_lag_ms = l->applied < l->due_offset;
+	out->metadata_lag_ms =
+		out->has_metadata_lag_ms ? (env_mono_us(n->env) - l->due_us) / 1000 : 0;
 	out->condition = condition_read(&l->condition, &n->scratch);
 	out->has_report_age_ms = l->heartbeat_us > 0;
 	out->report_age_ms = (env_mono_us(n->env) - l->heartbeat_us) / 1000;
