@@ -29,7 +29,8 @@ int64_t kafka_extend_deadline(const struct kafka *k, int64_t deadline_ms)
 static enum err receive_frame(struct kafka *k, struct arena *mem, int64_t deadline_ms,
 			      struct str *frame)
 {
-	return sock_recv_frame(k->fd, k->tls, mem, kafka_extend_deadline(k, deadline_ms), frame);
+	return sock_recv_frame(k->fd, k->tls, mem, kafka_extend_deadline(k, deadline_ms),
+			       &k->extension, frame);
 }
 
 /* --explain: what goes over the wire, one line each. */
@@ -48,7 +49,8 @@ static enum err send_frame(struct kafka *k, int key, int version, struct buf *fr
 	if (!frame)
 		return ERR_LIMIT;
 	explain(k, key, version, "->", frame->len);
-	e = sock_send(k->fd, k->tls, frame->at, frame->len, kafka_extend_deadline(k, deadline_ms));
+	e = sock_send(k->fd, k->tls, frame->at, frame->len, kafka_extend_deadline(k, deadline_ms),
+		      &k->extension);
 	buf_put(frame);
 	return e;
 }

@@ -19,6 +19,7 @@ struct kafka {
 	struct addr to;
 	int64_t opened_ms;
 	int64_t allowance_ms; /* for a slow name server or network; 0 on fast ones */
+	struct sock_extension extension;
 	int32_t correlation_id, answered_id; /* of the last one sent, and received */
 	const char *refusal; /* why it did not let us in, in cli->mem */
 	struct setup_session session;

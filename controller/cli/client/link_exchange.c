@@ -191,17 +191,18 @@ static enum err ask_controller(struct cli *cli, struct cli_link *link, struct st
 {
 	uint64_t id = ++link->next_id;
 	uint8_t head[4 + RPC_HEAD_BYTES];
+	struct kafka *k = &link->conn;
 	struct str frame;
 	enum err e;
 
 	store_be32(head, (uint32_t)(RPC_HEAD_BYTES + packed.n));
 	rpc_head_put(head + 4, RPC_CALL, id);
-	deadline_ms = kafka_extend_deadline(&link->conn, deadline_ms);
-	if ((e = sock_send(link->conn.fd, link->conn.tls, head, sizeof(head), deadline_ms)) ||
-	    (e = sock_send(link->conn.fd, link->conn.tls, packed.at, packed.n, deadline_ms)))
+	deadline_ms = kafka_extend_deadline(k, deadline_ms);
+	if ((e = sock_send(k->fd, k->tls, head, sizeof(head), deadline_ms, &k->extension)) ||
+	    (e = sock_send(k->fd, k->tls, packed.at, packed.n, deadline_ms, &k->extension)))
 		return e;
 	for (;;) {
-		if ((e = sock_recv_frame(link->conn.fd, link->conn.tls, &cli->mem, deadline_ms,
+		if ((e = sock_recv_frame(k->fd, k->tls, &cli->mem, deadline_ms, &k->extension,
 					 &frame)))
 			return e;
 		if (frame.n < RPC_HEAD_BYTES)

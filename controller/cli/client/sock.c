@@ -6,17 +6,21 @@
 #include "common/net/tls_fd.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define FRAME_BYTES_MAX (1 << 30)
 #define ADDRS_MAX 8    /* of one name */
 #define STAGGER_MS 250 /* RFC 8305, section 8 */
+#define SAMPLE_MS 100
+#define PROGRESS_BYTES (16 << 10) /* a peer that trickles less is as good as silent */
 
 /* As in Kafka's clients, the NAME:// of a listener is ignored: security.protocol decides. */
 static bool parse_with_port(struct str text, struct peer_addr *out)
@@ -216,8 +220,64 @@ enum err sock_complete_handshake(int fd, struct tls *tls, int64_t deadline_ms)
 	return e;
 }
 
-enum err sock_send(int fd, struct tls *tls, const void *bytes, size_t n, int64_t deadline_ms)
+struct transfer {
+	int fd;
+	struct tls *tls;
+	int64_t deadline_ms;
+	struct sock_extension *extension;
+	int64_t bytes; /* passed to or taken from the kernel */
+	int64_t sampled_ms;
+	int64_t progress_ms, progress_bytes; /* at the last progress; INT64_MAX: no sample yet */
+};
+
+static struct transfer begin_transfer(int fd, struct tls *tls, int64_t deadline_ms,
+				      struct sock_extension *extension)
 {
+	int64_t now_ms = cli_now_ms();
+
+	if (extension && extension->deadline_ms != deadline_ms)
+		*extension = (struct sock_extension){ deadline_ms, 0 };
+	return (struct transfer){ fd, tls, deadline_ms, extension, 0, now_ms, now_ms, INT64_MAX };
+}
+
+/* Sent bytes count when the peer acknowledges them: the kernel's buffer may hold megabytes, which
+ * are still leaving while the caller waits for the response. */
+static void sample_progress(struct transfer *t, int64_t now_ms)
+{
+	int unacknowledged = 0;
+	int64_t moved;
+
+	(void)ioctl(t->fd, SIOCOUTQ, &unacknowledged);
+	moved = t->bytes - unacknowledged;
+	t->sampled_ms = now_ms;
+	t->progress_bytes = i64_min(t->progress_bytes, moved);
+	if (moved - t->progress_bytes < PROGRESS_BYTES)
+		return;
+	t->extension->extra_ms += now_ms - t->progress_ms;
+	t->progress_ms = now_ms;
+	t->progress_bytes = moved;
+}
+
+static enum err await_transfer(struct transfer *t, short events)
+{
+	enum err e = t->extension ? ERR_TIMEOUT : wait_for(t->fd, events, t->deadline_ms);
+
+	for (bool has_time = t->extension != NULL; e == ERR_TIMEOUT && has_time;) {
+		int64_t now_ms = cli_now_ms(), left_ms;
+
+		if (now_ms - t->sampled_ms >= SAMPLE_MS)
+			sample_progress(t, now_ms);
+		left_ms = t->deadline_ms - (now_ms - t->extension->extra_ms);
+		has_time = left_ms > 0;
+		e = wait_for(t->fd, events, now_ms + i64_min(left_ms, SAMPLE_MS));
+	}
+	return e;
+}
+
+enum err sock_send(int fd, struct tls *tls, const void *bytes, size_t n, int64_t deadline_ms,
+		   struct sock_extension *extension)
+{
+	struct transfer t = begin_transfer(fd, tls, deadline_ms, extension);
 	const char *at = bytes;
 	short events = POLLOUT;
 
@@ -229,47 +289,50 @@ enum err sock_send(int fd, struct tls *tls, const void *bytes, size_t n, int64_t
 		if (sent >= 0) {
 			at += sent;
 			n -= (size_t)sent;
+			t.bytes += sent;
 			continue;
 		}
 		if (errno == EPIPE || errno == ECONNRESET)
 			return ERR_CLOSED;
 		if (errno != EAGAIN && errno != EINTR)
 			return err_of_errno(errno);
-		if ((e = wait_for(fd, events, deadline_ms)))
+		if ((e = await_transfer(&t, events)))
 			return e;
 	}
 	return ERR_OK;
 }
 
-static enum err recv_all(int fd, struct tls *tls, void *to, size_t n, int64_t deadline_ms)
+static enum err recv_all(struct transfer *t, void *to, size_t n)
 {
 	short events = POLLIN;
 	char *at = to;
 
 	while (n > 0) {
-		ssize_t got = tls ? tls_fd_recv(tls, at, n, &events) : recv(fd, at, n, 0);
+		ssize_t got = t->tls ? tls_fd_recv(t->tls, at, n, &events) : recv(t->fd, at, n, 0);
 		enum err e;
 
 		if (got > 0) {
 			at += got;
 			n -= (size_t)got;
+			t->bytes += got;
 			continue;
 		}
 		if (got == 0 || errno == ECONNRESET)
 			return ERR_CLOSED;
 		if (errno != EAGAIN && errno != EINTR)
 			return err_of_errno(errno);
-		if ((e = wait_for(fd, events, deadline_ms)))
+		if ((e = await_transfer(t, events)))
 			return e;
 	}
 	return ERR_OK;
 }
 
 enum err sock_recv_frame(int fd, struct tls *tls, struct arena *mem, int64_t deadline_ms,
-			 struct str *frame)
+			 struct sock_extension *extension, struct str *frame)
 {
+	struct transfer t = begin_transfer(fd, tls, deadline_ms, extension);
 	uint8_t head[4];
-	enum err e = recv_all(fd, tls, head, sizeof(head), deadline_ms);
+	enum err e = recv_all(&t, head, sizeof(head));
 	uint32_t n;
 	char *at;
 
@@ -284,5 +347,5 @@ enum err sock_recv_frame(int fd, struct tls *tls, struct arena *mem, int64_t dea
 	if (!at)
 		return ERR_LIMIT;
 	*frame = (struct str){ at, n };
-	return recv_all(fd, tls, at, n, deadline_ms);
+	return recv_all(&t, at, n);
 }

@@ -76,7 +76,7 @@ bool channel_send(struct channel *c, const ProtobufCMessage *m)
 
 	store_be32(frame, (uint32_t)protobuf_c_message_pack(m, frame + sizeof(uint32_t)));
 	return note_result(c, sock_send(c->fd, c->tls, frame, sizeof(uint32_t) + n,
-					cli_now_ms() + CHANNEL_STEP_MS));
+					cli_now_ms() + CHANNEL_STEP_MS, NULL));
 }
 
 void *channel_receive(struct channel *c, const ProtobufCMessageDescriptor *type, size_t max_bytes,
@@ -88,7 +88,7 @@ void *channel_receive(struct channel *c, const ProtobufCMessageDescriptor *type,
 	void *m = NULL;
 
 	arena_init(&bounded, max_bytes);
-	if (note_result(c, sock_recv_frame(c->fd, c->tls, &bounded, cli_now_ms() + timeout_ms,
+	if (note_result(c, sock_recv_frame(c->fd, c->tls, &bounded, cli_now_ms() + timeout_ms, NULL,
 					   &frame))) {
 		m = protobuf_c_message_unpack(type, &memory, frame.n, (const uint8_t *)frame.at);
 		(void)note_result(c, m ? ERR_OK : ERR_CORRUPT);

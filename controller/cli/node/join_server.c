@@ -93,7 +93,7 @@ static bool probe_ports(struct admission *a)
 							roster_format_address(a->mem, to), c.why));
 		/* The joining host notices if the bytes do not arrive. */
 		(void)!sock_send(c.fd, NULL, probe.data, size_min(probe.len, JOIN_PROBE_BYTES),
-				 cli_now_ms() + CHANNEL_STEP_MS);
+				 cli_now_ms() + CHANNEL_STEP_MS, NULL);
 		channel_close(&c);
 	}
 	return true;

@@ -362,7 +362,8 @@ static int fail_stalled(const struct consume *c)
 			if (t->partitions[id] && t->partitions[id]->is_reading)
 				return cli_fail(c->cli, CLI_UNREACHABLE,
 						"%s-%d: no record after offset %" PRId64
-						" within --timeout; see weir topics describe %s",
+						" within --timeout; see weir topics describe %s, "
+						"or raise it on a slow link",
 						t->about.name, id, t->partitions[id]->from,
 						t->about.name);
 	return cli_fail(c->cli, CLI_UNREACHABLE,

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #define QUEUE_BYTES_MAX (8 << 20) /* of records that await their acknowledgement */
+#define QUEUE_BYTES_MIN (64 << 10)
 #define QUEUE_RECORDS_MAX 50000
 #define BATCH_BYTES_DEFAULT 1000000
 #define BATCH_OVERHEAD_MIN 68 /* a batch's header, and the smallest framing of its one record */
@@ -37,6 +38,7 @@ struct produce {
 	bool needs_keys;         /* the topic is known to be compacted */
 	bool is_interactive;
 	bool keeps_partitions; /* the input has chosen the partition of a record */
+	int64_t window_bytes;  /* the current limit of queued_bytes */
 	int64_t queued_bytes, queued_records, delivered;
 	struct partition_total *totals;
 	int32_t n_totals;
@@ -91,13 +93,23 @@ static void count_delivery(struct produce *p, int32_t partition, int64_t offset)
 	p->delivered++;
 }
 
+/* A record's timeout includes its time in the queue, so the queue must not hold more than the link
+ * carries well within it.  The window doubles with each round trip until records are late. */
+static void adapt_window(struct produce *p, int64_t bytes, int64_t latency_ms)
+{
+	p->window_bytes += latency_ms < p->cli->timeout_ms / 4 ? bytes : -bytes;
+	p->window_bytes = i64_max(QUEUE_BYTES_MIN, i64_min(p->window_bytes, QUEUE_BYTES_MAX));
+}
+
 static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *m, void *opaque)
 {
 	struct produce *p = opaque;
+	int64_t bytes = count_message_bytes(m);
 
 	(void)client;
 	p->queued_records--;
-	p->queued_bytes -= count_message_bytes(m);
+	p->queued_bytes -= bytes;
+	adapt_window(p, bytes, rd_kafka_message_latency(m) / 1000);
 	if (m->err) {
 		if (note_failure(p, (int64_t)(uintptr_t)m->_private, m->err, NULL))
 			p->failure.may_be_written =
@@ -306,7 +318,7 @@ static void send_record(struct produce *p, struct topic_record *r)
 	p->keeps_partitions |= r->partition >= 0 && p->input.given.partition < 0;
 	/* Every queued record gets its report within message.timeout.ms. */
 	while (p->queued_records &&
-	       (p->queued_records >= QUEUE_RECORDS_MAX || p->queued_bytes >= QUEUE_BYTES_MAX))
+	       (p->queued_records >= QUEUE_RECORDS_MAX || p->queued_bytes >= p->window_bytes))
 		rd_kafka_poll(p->client, POLL_MS);
 }
 
@@ -400,7 +412,7 @@ static void note_unused_partitions(const struct produce *p)
 
 int cmd_topics_produce(struct cli *cli)
 {
-	struct produce p = { .cli = cli };
+	struct produce p = { .cli = cli, .window_bytes = QUEUE_BYTES_MIN };
 	int code, ending_signal = 0;
 
 	if (!(code = produce_input_open(cli, &p.input)) && !(code = read_client_flags(&p)) &&

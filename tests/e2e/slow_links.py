@@ -1,0 +1,139 @@
+#!/usr/bin/python3
+"""slow_links.py - a transfer that takes longer than a timeout finishes as long as its bytes flow."""
+import contextlib
+import os
+import socket
+import socketserver
+import sys
+import threading
+import time
+from pathlib import Path
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.ports import free_base_port
+from lib.records import consume, produce
+
+CHUNK = 4096
+
+
+class Relay(socketserver.BaseRequestHandler):
+    def handle(self):
+        with contextlib.suppress(OSError), socket.create_connection(self.server.target) as target:
+            back = threading.Thread(target=self.copy, args=[target, self.request], daemon=True)
+            back.start()
+            self.copy(self.request, target)
+            back.join()
+
+    def copy(self, source, sink):
+        with contextlib.suppress(OSError):
+            sink.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            while data := source.recv(CHUNK):
+                self.server.wait_for_link(len(data))
+                sink.sendall(data)
+        with contextlib.suppress(OSError):
+            sink.shutdown(socket.SHUT_RDWR)
+
+
+class SlowLink(socketserver.ThreadingTCPServer):
+    """Relays each connection at `rate` bytes per second; None: at full speed."""
+    allow_reuse_address = daemon_threads = True
+
+    def __init__(self, port, target):
+        super().__init__(("127.0.0.1", port), Relay)
+        host, target_port = target.split(":")
+        self.address, self.target = f"127.0.0.1:{port}", (host, int(target_port))
+        self.rate, self.on_bytes = None, lambda n: None
+        threading.Thread(target=self.serve_forever, args=[0.1], daemon=True).start()
+
+    def server_bind(self):
+        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4 * CHUNK)    # the sender's kernel holds the backlog
+        super().server_bind()
+
+    def wait_for_link(self, n):
+        self.on_bytes(n)
+        if rate := self.rate:
+            time.sleep(n / rate)
+
+    def __exit__(self, *error):
+        self.shutdown()
+        self.server_close()
+
+
+@contextlib.contextmanager
+def start_behind_link(find_target, option):
+    """One broker, whose `option` names a link to the address that find_target returns."""
+    with Cluster(1) as c, SlowLink(free_base_port(), find_target(c)) as link:
+        with open(f"{c.nodes[1]['dir']}/broker.properties", "a") as f:
+            f.write(f"{option}{link.address}\n")
+        c.restart(1)
+        yield c, link
+
+
+def start_with_slow_clients():
+    return start_behind_link(lambda c: c.bootstrap, "advertised.listeners=PLAINTEXT://")
+
+
+def make_records(n):
+    return [b"%07d" % i + b"x" * 992 for i in range(n)]
+
+
+@test
+def a_broker_receives_large_metadata_and_health_knows_that_it_lags():
+    with start_behind_link(lambda c: c.nodes[101]["address"], "controller.quorum.bootstrap.servers=") as (c, link):
+        direct = ("--controller", c.nodes[101]["address"])
+        large = "leader.replication.throttled.replicas=" + ",".join(f"{i}:1" for i in range(4000))
+        c.bootstrap, broker = None, c.bootstrap
+        link.rate = 10_000
+        c.weir("topics", "create", *(f"t{i}" for i in range(30)), "-c", large, "--no-wait", *direct)
+        wait_for(lambda: "lacked current metadata" in c.weir("cluster", "check", *direct, check=False).stdout, 60, "the lag in health")
+        link.rate = 200_000
+        c.weir("topics", "create", "last", *direct)
+        c.bootstrap = broker
+        produce(c, "last", data=b"x\n")
+        expect("not on this broker's connection" not in c.log_text(1), "the broker gave up a working connection")
+        wait_for(lambda: c.weir("cluster", "health", check=False).returncode == 0, 30, "a healthy cluster")
+
+
+@test
+def backup_and_restore_outlast_their_timeout():
+    with start_with_slow_clients() as (c, link):
+        c.create("t", rf=1)
+        records = make_records(2000)
+        produce(c, "t", data=b"\n".join(records))
+        link.rate = 300_000
+        c.weir("backup", "create", f"{c.dir}/backup", "t", "--timeout", "2s")
+        c.weir("backup", "restore", f"{c.dir}/backup", "t", "--as", "copy", "--timeout", "2s")
+        link.rate = None
+        expect_eq(consume(c, "copy").split(), records, "the restored records")
+
+
+@test
+def a_transfer_that_becomes_a_trickle_times_out():
+    with start_with_slow_clients() as (c, link):
+        c.create("t", rf=1)
+        produce(c, "t", data=b"\n".join(make_records(2000)))
+        passed = []
+
+        def throttle(n):
+            passed.append(n)
+            link.rate = 500_000 if sum(passed) < 300_000 else 4000
+        link.on_bytes = throttle
+        done = c.weir("backup", "create", f"{c.dir}/backup", "t", "--timeout", "1s", check=False)
+        expect_eq(done.returncode, 3, f"the exit code ({done.stderr})")
+
+
+@test
+def produce_queues_no_more_than_the_link_carries_in_time():
+    with start_with_slow_clients() as (c, link):
+        c.create("t", rf=1)
+        records = make_records(3000)
+        Path(c.dir, "input").write_bytes(b"\n".join(records))
+        link.rate = 250_000
+        c.weir("topics", "produce", "t", f"{c.dir}/input", "--timeout", "8s")
+        link.rate = None
+        expect_eq(consume(c, "t").split(), records, "the records")
+
+
+if __name__ == "__main__":
+    main()
