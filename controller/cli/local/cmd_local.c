@@ -23,7 +23,6 @@
 #define KILL_WAIT_MS 5000
 #define SIGNAL_WAIT_MS 1000
 #define LOOK_EVERY_MS 2
-#define STOP_WAIT_MS 30000
 
 /* ---- status -------------------------------------------------------------------------------- */
 
@@ -251,10 +250,10 @@ static int cmd_local_resume(struct cli *cli)
 
 /* ---- down, purge --------------------------------------------------------------------------- */
 
-/* All of a role at once; whoever does not end in time is killed, and we say so. */
+/* Stops all nodes of a role at once, and kills those that outlast --timeout. */
 static void stop_role(struct local *l, bool brokers, int signal_number)
 {
-	int64_t deadline_ms = cli_now_ms() + i64_min(STOP_WAIT_MS, l->cli->timeout_ms);
+	int64_t deadline_ms = cli_now_ms() + l->cli->timeout_ms;
 
 	for (int i = 0; i < l->n_nodes; i++) {
 		if (l->nodes[i].is_broker == brokers)
@@ -404,12 +403,14 @@ const struct cmd local_commands[] = {
 	{ "local resume", "NODE", 1, 1, "resume a paused node with SIGCONT", NULL,
 	  "weir local resume 2", .json = JSON_LOCAL_CHANGES, .complete = COMPLETE_NODES,
 	  .run = cmd_local_resume, .flags = { FLAGS_LOCAL } },
-	{ "local restart", "NODE", 1, 1, "restart a node and wait until it is ready", NULL,
+	{ "local restart", "NODE", 1, 1, "restart a node and wait until it is ready",
+	  "A node that does not stop within --timeout is killed.",
 	  "weir local restart 2\nweir local restart 2 --kill", .json = JSON_LOCAL_CHANGES,
 	  .complete = COMPLETE_NODES, .run = cmd_local_restart,
 	  .flags = { FLAGS_LOCAL, { "kill", 0, NULL, "use SIGKILL instead of SIGTERM" } } },
-	{ "local down", "", 0, 0, "stop the local cluster and keep its data", NULL,
-	  "weir local down", .json = JSON_LOCAL_CHANGES, .run = cmd_local_down,
+	{ "local down", "", 0, 0, "stop the local cluster and keep its data",
+	  "A node that does not stop within --timeout is killed.", "weir local down",
+	  .json = JSON_LOCAL_CHANGES, .run = cmd_local_down,
 	  .flags = { FLAGS_LOCAL, { "kill", 0, NULL, "use SIGKILL instead of SIGTERM" } } },
 	{ "local purge", "", 0, 0, "stop the local cluster and delete its data",
 	  "On a terminal, confirm by typing the cluster's name; otherwise pass --yes.",
