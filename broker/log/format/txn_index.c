@@ -13,24 +13,42 @@
 
 static enum err read_one(struct env *, const char *dir, int64_t base, struct aborted_txn **v,
 			 int32_t *n);
-static enum err write_one(struct env *, const char *dir, const struct txn_index_row *, int32_t n);
+static enum err write_one(struct env *, const char *dir, const struct txn_index_row *, int32_t n,
+			  bool *was_current);
 static void name_of(char out[NAME_MAX_N], int64_t base);
 
 enum err txn_index_write(struct env *env, const char *dir, const struct txn_index_row *v, int32_t n)
 {
+	bool was_current = false;
+
 	for (int32_t i = 0, end; i < n; i = end) {
 		enum err e;
 
 		for (end = i + 1; end < n && v[end].segment == v[i].segment;)
 			end++;
-		if ((e = write_one(env, dir, v + i, end - i)))
+		if ((e = write_one(env, dir, v + i, end - i, &was_current)))
 			return e;
 	}
-	return ERR_OK;
+	/* A process that was killed may not have synced the name of a file that is left as it is. */
+	return was_current ? env->files->sync_dir(env, dir) : ERR_OK;
+}
+
+static bool has_content(struct env *env, const char *dir, const char *name, const uint8_t *at,
+			size_t size)
+{
+	bool is_equal;
+	char *stored;
+	size_t n;
+
+	if (small_file_read(env, dir, name, FILE_MAX, &stored, &n))
+		return false;
+	is_equal = n == size && memcmp(stored, at, n) == 0;
+	mem_free(stored);
+	return is_equal;
 }
 
 static enum err write_one(struct env *env, const char *dir, const struct txn_index_row *v,
-			  int32_t n)
+			  int32_t n, bool *was_current)
 {
 	size_t size = (size_t)n * TXN_INDEX_ROW_BYTES;
 	uint8_t *at = mem_alloc(size), *to = at;
@@ -40,7 +58,8 @@ static enum err write_one(struct env *env, const char *dir, const struct txn_ind
 	for (int32_t i = 0; i < n; i++, to += TXN_INDEX_ROW_BYTES)
 		txn_index_entry(&v[i].txn, to);
 	name_of(name, v->segment);
-	e = small_file_write(env, dir, name, at, size);
+	*was_current = has_content(env, dir, name, at, size);
+	e = *was_current ? ERR_OK : small_file_write(env, dir, name, at, size);
 	mem_free(at);
 	return e;
 }

@@ -16,7 +16,8 @@ struct txn_index_row {
 	int64_t segment; /* its base offset */
 	struct aborted_txn txn;
 };
-/* The files of all segments named, each with all its rows.  Ascending. */
+/* The files of all segments named, each with all its rows.  Ascending.  Only those that differ are
+ * written, because closing a log names all, and each write takes two syncs. */
 must_check enum err txn_index_write(struct env *, const char *dir, const struct txn_index_row *,
 				    int32_t n);
 /* Those of all segments, ascending by marker; *v is the caller's.  What is damaged is passed over
