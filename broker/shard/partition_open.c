@@ -195,7 +195,7 @@ static struct open_job *open_job_new(struct partition *p, struct dirs_row *found
 	j->image_offset = s->image->offset;
 	j->since_ms = env_mono_ms(s->env);
 	j->pause_ms = CLAIM_AGAIN_MS;
-	j->job = (struct job){ .work = partition_load, .done = open_done, .is_bulk = true };
+	j->job = (struct job){ .work = partition_load, .done = open_done, .lane = LANE_OPEN };
 	timer_init(&j->again, open_tick, j);
 	p->open_job = j;
 	return j;

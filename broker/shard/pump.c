@@ -67,6 +67,8 @@ struct shard *shard_new(struct broker *b, struct env *env, int id)
 	list_init(&s->throttled);
 	scrubbing_init(s);
 	list_init(&s->deletions);
+	for (int i = 0; i < BROKER_DIRS_MAX; i++)
+		list_init(&s->change_turns[i].waiting);
 	timer_init(&s->hw_timer, on_hw_timer, s);
 	timer_init(&s->throttle_timer, on_throttle_timer, s);
 	timer_init(&s->lag_timer, on_lag_timer, s);

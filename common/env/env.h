@@ -55,6 +55,16 @@ enum job_priority {
 };
 #define JOB_PRIORITIES 7
 
+/* One event can cause a job for each of thousands of partitions.  The lanes of a priority get equal
+ * shares of its threads, so that such a flood holds up no other kind of work. */
+enum job_lane {
+	LANE_PROMPT, /* an append or a flush waits for the job, or there are few of its kind */
+	LANE_LOAN,   /* it has borrowed a log, whose appends and reads wait meanwhile */
+	LANE_OPEN,   /* it creates or opens a log */
+	LANE_BULK,   /* the log is served meanwhile */
+};
+#define JOB_LANES 4
+
 /* work() runs on some thread of the io pool (in the simulator: later) and may make file calls;
  * done() then runs on the submitting actor's thread.  The job is the submitter's memory. */
 struct job {
@@ -63,9 +73,7 @@ struct job {
 	struct env *home;
 	int disk; /* that work() uses */
 	enum job_priority priority;
-	/* One event can cause such a job for each of thousands of partitions.  They leave half
-	 * of the threads to other jobs of their priority, which would otherwise wait for all. */
-	bool is_bulk;
+	enum job_lane lane;
 	int64_t bytes; /* JOB_READ: about how many it reads */
 	void (*work)(struct job *);
 	void (*done)(struct job *);

@@ -16,8 +16,8 @@ struct queue {
 	int disk;
 	enum job_priority priority;
 	pthread_cond_t work;
-	struct lane lanes[2]; /* by job.is_bulk */
-	bool was_bulk;        /* the job that started last */
+	struct lane lanes[JOB_LANES];
+	enum job_lane last_lane; /* of the job that started last */
 	int n_queued, n_running, n_threads;
 	int64_t running_bytes;
 };
@@ -55,11 +55,16 @@ static bool must_yield(const struct queue *q)
 /* The lanes share the threads, not the starts: many quick jobs would each wait for a slow one. */
 static struct job *peek_job(const struct queue *q)
 {
-	const struct lane *last = &q->lanes[q->was_bulk], *other = &q->lanes[!q->was_bulk];
+	const struct lane *best = NULL;
 
-	if (!last->first || !other->first)
-		return last->first ? last->first : other->first;
-	return last->n_running < other->n_running ? last->first : other->first;
+	for (unsigned i = 1; i <= JOB_LANES; i++) {
+		const struct lane *lane = &q->lanes[(q->last_lane + i) % JOB_LANES];
+
+		if (lane->first && (!best || lane->n_running < best->n_running))
+			best = lane;
+	}
+	ASSERT(best);
+	return best->first;
 }
 
 static bool may_start_job(const struct queue *q)
@@ -102,13 +107,13 @@ static void run_first_job(struct queue *q)
 {
 	struct iopool *p = q->pool;
 	struct job *j = peek_job(q);
-	struct lane *lane = &q->lanes[j->is_bulk];
+	struct lane *lane = &q->lanes[j->lane];
 	int64_t bytes = j->bytes;
 
 	lane->first = j->next;
 	if (!lane->first)
 		lane->last = &lane->first;
-	q->was_bulk = j->is_bulk;
+	q->last_lane = j->lane;
 	q->n_queued--;
 	q->n_running++;
 	lane->n_running++;
@@ -250,8 +255,8 @@ void iopool_submit(struct iopool *p, struct env *home, struct job *j)
 	pthread_mutex_lock(&p->lock);
 	ASSERT(!p->is_stopping);
 	q = choose_queue(p, j);
-	*q->lanes[j->is_bulk].last = j;
-	q->lanes[j->is_bulk].last = &j->next;
+	*q->lanes[j->lane].last = j;
+	q->lanes[j->lane].last = &j->next;
 	q->n_queued++;
 	p->n_jobs++;
 	wake_thread(q);

@@ -3,7 +3,7 @@
  * Each disk has its own queue and threads for each priority, and so have the jobs without a disk.
  * A hung disk therefore holds up only its own jobs, and a sync never waits for a thread that reads.
  * Threads start when they are needed.  The jobs of one queue start in the order of submission,
- * except that its bulk jobs and its other jobs get equal shares of the threads.
+ * except that its lanes get equal shares of the threads.
  *
  * The device's own queue knows no priorities, so the pool limits the work that reaches it: reads by
  * their bytes, and both reads and background jobs more tightly while more urgent jobs run.  One job

@@ -6,6 +6,7 @@ import contextlib
 import os
 import signal
 import sys
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
@@ -87,8 +88,9 @@ def a_half_made_copy_of_trimmed_records_is_purged_with_its_topic():
         c.weir("topics", "trim", "wide", "--before", "latest", "--yes")
         data = Path(c.nodes[1]["dir"], "data")
         with slow_down(c), ThreadPoolExecutor() as pool:
-            pool.submit(c.weir, "trash", "restore", "wide", "--as", "copy", check=False)
-            wait_for(lambda: any(data.glob("__restore-*")), 60, "the copy")
+            restore = pool.submit(c.weir, "trash", "restore", "wide", "--as", "copy", check=False)
+            while not any(data.glob("__restore-*")) and not restore.done():    # wait_for would miss the one sync
+                time.sleep(0.002)
             os.kill(c.nodes[1]["pid"], signal.SIGKILL)
         c.restart(1)
         expect_eq({item["topic"] for item in c.json("trash", "list")["items"]}, {"wide"}, "topics in the trash")
@@ -96,36 +98,77 @@ def a_half_made_copy_of_trimmed_records_is_purged_with_its_topic():
         expect_eq(list(data.glob("__*-*.*")), [], "directories after the purge")
 
 
-def expect_no_wait_for_flood(c, cause_flood, path):
-    """Each of 800 partitions gets a job with a sync of `path`, and a synced write overtakes most of them."""
+def write_synced(p):
+    send_ok(p, "synced", b"record", seconds=120)
+
+
+def expect_no_wait_for_flood(c, cause_flood, path, act=write_synced, partitions=800):
+    """Each partition gets a job with a sync of `path`, and `act` overtakes most of them."""
     c.create("synced", rf=1, flush_ack="fsync")
     p = producer(c)
-    send_ok(p, "synced", b"first")
-    fill_topic(c, 800)
-    with slow_down(c) as list_syncs:
-        cause_flood()
-        wait_for(lambda: len(list_syncs(path)) >= 100, 120, "the jobs to begin")
+    write_synced(p)
+    fill_topic(c, partitions)
+    send_ok(p, "wide", b"first")
+    with slow_down(c) as list_syncs, ThreadPoolExecutor() as pool:
+        flood = pool.submit(cause_flood)
+        wait_for(lambda: len(list_syncs(path)) >= partitions // 10, 120, "the jobs to begin")
         before = len(list_syncs(path))
-        send_ok(p, "synced", b"second", seconds=120)
+        act(p)
         after = len(list_syncs(path))
-        wait_for(lambda: len(list_syncs(path)) >= after + 20, 60, "jobs that the write has overtaken")
+        wait_for(lambda: len(list_syncs(path)) >= after + 20, 60, "jobs that the request has overtaken")
+        flood.result()
     waited_for = (after - before) // 2
-    expect(waited_for < 400, f"the write waited for the syncs of {waited_for} other partitions")
+    expect(waited_for < partitions // 2, f"the request waited for {waited_for} syncs of other partitions")
 
 
 @test
 def a_synced_write_does_not_wait_for_the_trim_of_another_topic():
-    with start_cluster(1) as c:
+    with start_cluster(1, {"num.io.threads": 4}) as c:
         def trim():
             done = c.weir("topics", "trim", "wide", "--before", "latest", "--yes", "--timeout", "2s", check=False)
             expect(done.returncode in (1, 4) and "may be deleted nevertheless" in done.stderr, f"exit code {done.returncode}: {done.stderr}")
-        expect_no_wait_for_flood(c, trim, "leader-epoch-checkpoint")
+        expect_no_wait_for_flood(c, trim, "leader-epoch-checkpoint", partitions=200)    # as many as one request trims
 
 
 @test
 def a_synced_write_does_not_wait_for_the_retention_of_another_topic():
     with start_cluster(1, {"log.retention.check.interval.ms": 500}) as c:
         expect_no_wait_for_flood(c, lambda: c.weir("configs", "set", "topics/wide", "retention.ms=1", "--yes"), ".snapshot")
+
+
+@test
+def partitions_are_written_to_while_they_wait_for_their_retention():
+    def write(p):
+        for partition in range(50, 800, 100):
+            send_ok(p, "wide", b"more", partition, seconds=120)
+    with start_cluster(1, {"log.retention.check.interval.ms": 500}) as c:
+        expect_no_wait_for_flood(c, lambda: c.weir("configs", "set", "topics/wide", "retention.ms=1", "--yes"), "/wide-", write)
+
+
+@test
+def a_new_topic_does_not_wait_for_the_retention_of_another_topic():
+    with start_cluster(1, {"log.retention.check.interval.ms": 500}) as c:
+        expect_no_wait_for_flood(c, lambda: c.weir("configs", "set", "topics/wide", "retention.ms=1", "--yes"), ".snapshot",
+                                 lambda p: c.create("new", rf=1))
+
+
+@test
+def a_stop_rewrites_only_the_damaged_indexes_of_aborted_transactions():
+    with start_cluster(1) as c:
+        c.create("t", rf=1, segment_bytes=1 << 20)
+        p = producer(c, **{"transactional.id": "t"})
+        p.init_transactions(60)
+        for _ in range(10):
+            p.begin_transaction()
+            send_ok(p, "t", b"x" * 600_000)
+            p.abort_transaction(60)
+        indexes = wait_for(lambda: len(found := sorted(Path(c.log_dir(1, "t")).glob("*.txnindex"))) == 9 and found, 30, "nine indexes")
+        intact = indexes[3].read_bytes()
+        indexes[3].write_bytes(b"damaged")
+        with slow_down(c) as list_syncs:
+            c.restart(1)
+            expect_eq(len(list_syncs(".txnindex")) // 2, 2, "indexes written: the damaged one, and that of the active segment")
+        expect_eq(indexes[3].read_bytes(), intact, "the damaged index")
 
 
 if __name__ == "__main__":

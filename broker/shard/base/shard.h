@@ -73,6 +73,11 @@ struct shard_appends { /* append_queue.c */
 struct pass { /* how far one has come (pass.h); zeroed: before the first partition */
 	uint32_t slot;
 };
+struct change_turns { /* of one log directory (log_change.h) */
+	int32_t n_taken;
+	struct list waiting;
+};
+
 struct shard {
 	struct broker *broker;
 	struct env *env;
@@ -94,6 +99,7 @@ struct shard {
 	struct refused refused; /* batches; batch_order.h asks */
 	struct open_files files; /* of the partitions' logs */
 	struct writeback_job write_back[BROKER_DIRS_MAX];
+	struct change_turns change_turns[BROKER_DIRS_MAX];
 	struct shard_appends appends;
 	struct shard_journaling journaling;
 	int64_t bytes_to_measure; /* appended until the free space is measured again (space.h) */

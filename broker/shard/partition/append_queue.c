@@ -139,7 +139,7 @@ static void prepare_log(struct partition *p, const struct append_plan *plan)
 {
 	struct preparation *r = mem_alloc(sizeof(*r));
 
-	*r = (struct preparation){ .change = { .serves_writes = true,
+	*r = (struct preparation){ .change = { .is_prompt = true,
 					       .begin = begin_preparation,
 					       .work = run_preparation,
 					       .end = end_preparation },

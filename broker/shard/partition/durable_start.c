@@ -106,7 +106,7 @@ static void submit_sync(struct partition *p, int64_t start)
 	struct marker_job *j = mem_alloc(sizeof(*j));
 
 	*j = (struct marker_job){
-		.job = { .work = sync_marker, .done = finish_marker, .is_bulk = true }, .p = p
+		.job = { .work = sync_marker, .done = finish_marker, .lane = LANE_BULK }, .p = p
 	};
 	partition_path(p, j->path);
 	p->durable_start.marking = start;

@@ -39,7 +39,7 @@ struct flush_job {
 static bool queue_for_journal(struct partition *);
 static void schedule_buffer_write(struct partition *);
 static void sweep_journaled(struct shard *);
-static struct flush_job *submit_flush(struct partition *, enum job_priority, bool is_bulk);
+static struct flush_job *submit_flush(struct partition *, enum job_priority, enum job_lane);
 static void start_piece(struct partition *);
 static void piece_work(struct job *);
 static void piece_done(struct job *);
@@ -81,7 +81,8 @@ static void flush_dirty_bytes(struct partition *p)
 	if (dir->n_flushes == DIRTY_FLUSHES_MAX || plog_flushes(p->log) || plog_is_lent(p->log) ||
 	    p->shard->is_stopping)
 		return;
-	if (!(j = submit_flush(p, flushing_is_over(p) ? JOB_BACKGROUND : JOB_URGENT, false))) {
+	if (!(j = submit_flush(p, flushing_is_over(p) ? JOB_BACKGROUND : JOB_URGENT,
+			       LANE_PROMPT))) {
 		dirty_bytes_clear(p); /* no flush would end the wait */
 		return;
 	}
@@ -144,7 +145,8 @@ void flushing_note_stall(struct partition *p)
 /* True: one is under way.  It is a bulk job unless an acknowledgement waits for it. */
 static bool start_flush(struct partition *p)
 {
-	return submit_flush(p, JOB_URGENT, flushing_is_over(p)) || plog_flushes(p->log);
+	return submit_flush(p, JOB_URGENT, flushing_is_over(p) ? LANE_BULK : LANE_PROMPT) ||
+	       plog_flushes(p->log);
 }
 
 /* A log of large batches alone pays nothing for the journal. */
@@ -156,7 +158,8 @@ static bool wants_journal(const struct partition *p)
 }
 
 /* NULL: there is nothing to flush, a flush is under way, or a change must come first. */
-static struct flush_job *submit_flush(struct partition *p, enum job_priority priority, bool is_bulk)
+static struct flush_job *submit_flush(struct partition *p, enum job_priority priority,
+				      enum job_lane lane)
 {
 	struct plog_flush *flush;
 	struct journal *journal;
@@ -172,7 +175,7 @@ static struct flush_job *submit_flush(struct partition *p, enum job_priority pri
 		plog_enrol(p->log, flush, journal);
 	j = mem_alloc(sizeof(*j));
 	*j = (struct flush_job){ .job = { .priority = priority,
-					  .is_bulk = is_bulk,
+					  .lane = lane,
 					  .work = flush_work,
 					  .done = flush_done },
 				 .p = p,
@@ -362,7 +365,7 @@ static void sweep_journaled(struct shard *s)
 		if (!is_served(p) || !plog_pins_journal(p->log)) {
 			list_remove(&p->in_journal);
 		} else if (plog_pins_old_lap(p->log) && !move_is_next(p) &&
-			   (j = submit_flush(p, JOB_URGENT, false))) {
+			   (j = submit_flush(p, JOB_URGENT, LANE_PROMPT))) {
 			j->is_sweeping = true;
 			journaling->n_syncing++;
 			list_remove(&p->in_journal);

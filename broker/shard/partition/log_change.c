@@ -5,6 +5,8 @@
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 
+#define TURNS_PER_THREAD 2 /* so that a thread has a job while its last one goes back */
+
 static void begin_change(struct mail *);
 
 static bool is_served(const struct partition *p)
@@ -17,6 +19,65 @@ static void schedule_change(struct log_change *c)
 {
 	c->job.mail.fn = begin_change;
 	env_post(c->p->shard->env, &c->job.mail);
+}
+
+/* A stopping shard serves nobody, and has a limited number of rounds to finish its jobs. */
+static bool has_free_turn(const struct shard *s, const struct change_turns *turns)
+{
+	int32_t n_max = TURNS_PER_THREAD * s->broker->conf->io_threads / s->broker->n_shards;
+
+	return s->is_stopping || turns->n_taken < i32_max(n_max, TURNS_PER_THREAD);
+}
+
+static void give_turn(struct log_change *c)
+{
+	if (c->awaits_turn)
+		list_remove(&c->in_turns);
+	c->awaits_turn = false;
+	c->turns = &c->p->shard->change_turns[c->p->dir];
+	c->turns->n_taken++;
+}
+
+static void end_turn(struct log_change *c)
+{
+	struct change_turns *turns = c->turns;
+
+	if (!turns)
+		return;
+	c->turns = NULL;
+	turns->n_taken--;
+	while (!list_empty(&turns->waiting) && has_free_turn(c->p->shard, turns)) {
+		struct log_change *next = LIST_FIRST(&turns->waiting, struct log_change, in_turns);
+
+		give_turn(next);
+		schedule_change(next);
+	}
+}
+
+static bool has_prompt_change(const struct partition *p)
+{
+	LIST_FOR (c, &p->changes, struct log_change, node)
+		if (c->is_prompt)
+			return true;
+	return false;
+}
+
+/* False: the change waits, and is scheduled again with its turn. */
+static bool take_turn(struct log_change *c)
+{
+	struct partition *p = c->p;
+	struct change_turns *turns;
+
+	if (c->turns || c->hold || c->priority != JOB_URGENT || !is_served(p) ||
+	    has_prompt_change(p))
+		return true;
+	turns = &p->shard->change_turns[p->dir];
+	c->awaits_turn = !has_free_turn(p->shard, turns);
+	if (c->awaits_turn)
+		list_push_back(&turns->waiting, &c->in_turns);
+	else
+		give_turn(c);
+	return !c->awaits_turn;
 }
 
 static void run_deferred(struct partition *p)
@@ -34,6 +95,7 @@ static void end_change(struct log_change *c, enum err e)
 	struct partition *p = c->p;
 	struct log_change *next;
 
+	end_turn(c);
 	list_remove(&c->node);
 	next = LIST_FIRST(&p->changes, struct log_change, node);
 	c->end(c, e);
@@ -71,6 +133,8 @@ static void begin_change(struct mail *mail)
 	struct log_change *c = CONTAINER_OF(mail, struct log_change, job.mail);
 	struct partition *p = c->p;
 
+	if (!take_turn(c))
+		return;
 	if (is_served(p) && !partition_fail_if_lost(p))
 		PARTITION_NOTIFY(changing, p);
 	if (p->state != PARTITION_OPEN || (p->is_dropped && !c->outlasts_drop) ||
@@ -85,7 +149,7 @@ static void begin_change(struct mail *mail)
 		return;
 	}
 	c->job = (struct job){ .priority = c->priority,
-			       .is_bulk = !c->serves_writes,
+			       .lane = has_prompt_change(p) ? LANE_PROMPT : LANE_LOAN,
 			       .work = run_change,
 			       .done = return_log };
 	partition_submit(p, &c->job);
@@ -93,11 +157,17 @@ static void begin_change(struct mail *mail)
 
 void log_change_submit(struct partition *p, struct log_change *c)
 {
+	struct log_change *first = LIST_FIRST(&p->changes, struct log_change, node);
+
 	c->p = p;
 	c->log = NULL;
 	p->n_jobs++;
-	if (!log_change_is_pending(p))
+	if (!first) {
 		schedule_change(c);
+	} else if (first->awaits_turn && c->is_prompt) {
+		give_turn(first);
+		schedule_change(first);
+	}
 	list_push_back(&p->changes, &c->node);
 }
 

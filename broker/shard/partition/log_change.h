@@ -1,7 +1,10 @@
 /* log_change.h - changes a partition's log in a job of its directory, one change at a time.
  *
  * The job borrows the log, and p->log is a stand-in (broker/log/loan.h).  Appends and reads of
- * this partition wait meanwhile, so a change should make few calls.  Other partitions go on. */
+ * this partition wait meanwhile, so a change should make few calls.  Other partitions go on.
+ *
+ * One event can ask for a change of thousands of logs.  A shard then lends only as many as the
+ * directory's threads can work on, and the others are served until it is their turn. */
 #pragma once
 #include "broker/log/loan.h"
 
@@ -22,12 +25,15 @@ struct log_change {
 	 * have happened while it ran. */
 	void (*end)(struct log_change *, enum err);
 	enum job_priority priority;
-	bool serves_writes; /* an append or a flush waits for it, so its job is not a bulk job */
+	bool is_prompt; /* it does not wait for a turn; see LANE_PROMPT */
 	bool outlasts_drop; /* it also runs for a partition that was dropped */
 
 	struct partition *p; /* this and the rest are set by log_change_submit */
 	struct plog *log;    /* while it is lent */
 	struct list node;
+	struct list in_turns; /* while it waits for a turn */
+	bool awaits_turn;
+	struct change_turns *turns; /* while it has a turn */
 	struct job job;
 	enum err err;
 };

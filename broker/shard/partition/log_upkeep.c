@@ -44,7 +44,7 @@ void log_upkeep_request(struct partition *p)
 		return;
 	p->next_upkeep_ms = INT64_MAX;
 	submit_change(p, &(struct log_change){
-				 .work = run_upkeep, .end = end_upkeep, .serves_writes = true });
+				 .work = run_upkeep, .end = end_upkeep, .is_prompt = true });
 }
 
 static enum err run_sleep(struct log_change *c, struct plog *log)

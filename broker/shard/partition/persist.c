@@ -50,7 +50,7 @@ void persist_epochs(struct partition *p)
 	if (persist_is_saved(p) || p->is_saving_epochs || p->is_swapping)
 		return;
 	j = mem_alloc(sizeof(*j) + sizeof(j->rows[0]) * (size_t)p->epochs.n);
-	j->job = (struct job){ .work = epochs_work, .done = epochs_done, .is_bulk = true };
+	j->job = (struct job){ .work = epochs_work, .done = epochs_done, .lane = LANE_BULK };
 	j->p = p;
 	j->version = p->epochs.version;
 	j->n = p->epochs.n;
@@ -130,7 +130,7 @@ void persist_producers(struct partition *p, int64_t offset)
 	struct producers_job *j = mem_alloc(sizeof(*j));
 	bool is_first = !persist_is_busy(p);
 
-	j->job = (struct job){ .work = producers_work, .done = producers_done, .is_bulk = true };
+	j->job = (struct job){ .work = producers_work, .done = producers_done, .lane = LANE_BULK };
 	j->p = p;
 	j->copy = producers_copy(p, offset);
 	p->n_jobs++;

@@ -50,6 +50,8 @@ static void end_step(struct log_change *c, enum err e)
 void exchange_run_start(struct partition *p, struct exchange_run *r)
 {
 	r->step = STEP_BEGIN;
-	r->change = (struct log_change){ .work = run_step, .end = end_step, .outlasts_drop = true };
+	r->change = (struct log_change){
+		.work = run_step, .end = end_step, .is_prompt = true, .outlasts_drop = true
+	};
 	log_change_submit(p, &r->change);
 }

@@ -121,7 +121,7 @@ void former_retention_persist(struct partition *p)
 		return;
 	partition_path(p, path);
 	j = mem_alloc(sizeof(*j) + strlen(path) + 1);
-	j->job = (struct job){ .work = run_save, .done = end_save, .is_bulk = true };
+	j->job = (struct job){ .work = run_save, .done = end_save, .lane = LANE_BULK };
 	j->p = p;
 	j->limits = p->former_retention.limits;
 	j->dir = p->dir;

@@ -169,7 +169,7 @@ static void on_synced(struct job *job)
 
 static void submit_sync(struct retention_run *r, struct partition *p)
 {
-	r->sync = (struct job){ .work = run_sync, .done = on_synced, .is_bulk = true };
+	r->sync = (struct job){ .work = run_sync, .done = on_synced, .lane = LANE_BULK };
 	r->dir = p->dir;
 	partition_path(p, r->path);
 	p->n_jobs++;

@@ -12,7 +12,8 @@ struct held_job {
 	sem_t started, released;
 	atomic_bool is_released;
 	struct held_job *after; /* must be released before this job starts; may be NULL */
-	bool is_bulk, was_early;
+	enum job_lane lane;
+	bool was_early;
 };
 
 static void wait_for_release(struct job *job)
@@ -31,7 +32,7 @@ static void submit_job(struct iopool *p, struct held_job *j, int disk, enum job_
 			       .disk = disk,
 			       .priority = priority,
 			       .bytes = bytes,
-			       .is_bulk = j->is_bulk };
+			       .lane = j->lane };
 	sem_init(&j->started, 0, 0);
 	sem_init(&j->released, 0, 0);
 	iopool_submit(p, NULL, &j->job);
@@ -87,17 +88,19 @@ TEST(a_flood_of_bulk_jobs_or_of_other_jobs_leaves_threads_to_the_rest)
 {
 	enum { FLOOD = 3 * THREADS, LATE = 5 };
 
-	for (int is_bulk = 0; is_bulk < 2; is_bulk++) {
+	for (int pair = 0; pair < JOB_LANES * (JOB_LANES - 1); pair++) {
+		enum job_lane flooded = (enum job_lane)(pair % JOB_LANES);
+		enum job_lane other = (enum job_lane)((pair + 1 + pair / JOB_LANES) % JOB_LANES);
 		struct held_job v[FLOOD + LATE] = { 0 }, *late = v + FLOOD;
 		struct iopool *p = make_pool();
 
 		for (int i = 0; i < FLOOD; i++) {
-			v[i].is_bulk = is_bulk;
+			v[i].lane = flooded;
 			v[i].after = i < THREADS ? NULL : &late[LATE - 1];
 			(i < THREADS ? start_job : submit_job)(p, &v[i], 1, JOB_URGENT, 0);
 		}
 		for (int i = 0; i < LATE; i++) {
-			late[i].is_bulk = !is_bulk;
+			late[i].lane = other;
 			submit_job(p, &late[i], 1, JOB_URGENT, 0);
 		}
 		release_job(&v[0]);
