@@ -15,6 +15,8 @@
 #include "common/wire/kerr.h"
 #include "controller/server/suspects.h"
 
+#define PARTIAL_REQUEST_US 100000 /* after the last complete message */
+
 static void on_grace(void *arg);
 static void on_silence(void *arg);
 static void on_gone(void *arg);
@@ -199,6 +201,17 @@ void link_contact(struct link *l)
 {
 	l->contact_us = env_mono_us(l->node->env);
 	suspect_heard(&l->suspect, l->contact_us);
+}
+
+/* On a slow link, heartbeats wait behind a large request.  Without a response the broker would
+ * reconnect and start the request over. */
+void link_note_partial_request(struct link *l)
+{
+	if (l->session == NULL ||
+	    rpc_get_heard_us(l->session->rpc) < l->contact_us + PARTIAL_REQUEST_US)
+		return;
+	link_contact(l);
+	push_answer(l);
 }
 
 int64_t links_find_last_contact_us(struct node *n)

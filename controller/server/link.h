@@ -65,5 +65,6 @@ void links_list_lagging(struct node *, int64_t end, struct arena *, Weir__Status
 /* The command, and whom no unclean election may pass over: brokers that came, or went, a moment
  * ago. */
 void links_await(struct node *, struct arena *, const struct ctl_cmd *, struct ctl_cmd *out);
+void link_note_partial_request(struct link *); /* at every tick */
 void links_check_shutdowns(struct node *);
 int64_t links_find_last_contact_us(struct node *); /* with any broker; 0: there is none */

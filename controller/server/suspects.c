@@ -96,6 +96,7 @@ static void on_tick(void *arg)
 	MAP_FOR (slot, &n->links) {
 		struct link *l = slot->value;
 
+		link_note_partial_request(l);
 		if (late_us > LATE_US)
 			suspect_excuse(&l->suspect, now_us, late_us);
 		if (!is_judged(l)) {

@@ -15,6 +15,7 @@ from lib.ports import free_base_port
 from lib.records import consume, produce
 
 CHUNK = 4096
+LARGE_CONFIG = "leader.replication.throttled.replicas=" + ",".join(f"{i}:1" for i in range(4000))
 
 
 class Relay(socketserver.BaseRequestHandler):
@@ -78,14 +79,25 @@ def make_records(n):
     return [b"%07d" % i + b"x" * 992 for i in range(n)]
 
 
+def start_with_slow_controller():
+    return start_behind_link(lambda c: c.nodes[101]["address"], "controller.quorum.bootstrap.servers=")
+
+
+@test
+def a_broker_forwards_a_large_request():
+    with start_with_slow_controller() as (c, link):
+        link.rate = 100_000
+        c.weir("topics", "create", *(f"t{i}" for i in range(12)), "-c", LARGE_CONFIG)
+        expect("not on this broker's connection" not in c.log_text(1), "the broker gave up a working connection")
+
+
 @test
 def a_broker_receives_large_metadata_and_health_knows_that_it_lags():
-    with start_behind_link(lambda c: c.nodes[101]["address"], "controller.quorum.bootstrap.servers=") as (c, link):
+    with start_with_slow_controller() as (c, link):
         direct = ("--controller", c.nodes[101]["address"])
-        large = "leader.replication.throttled.replicas=" + ",".join(f"{i}:1" for i in range(4000))
         c.bootstrap, broker = None, c.bootstrap
         link.rate = 10_000
-        c.weir("topics", "create", *(f"t{i}" for i in range(30)), "-c", large, "--no-wait", *direct)
+        c.weir("topics", "create", *(f"t{i}" for i in range(30)), "-c", LARGE_CONFIG, "--no-wait", *direct)
         wait_for(lambda: "lacked current metadata" in c.weir("cluster", "check", *direct, check=False).stdout, 60, "the lag in health")
         link.rate = 200_000
         c.weir("topics", "create", "last", *direct)
