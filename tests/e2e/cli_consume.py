@@ -204,5 +204,22 @@ def members_share_partitions_and_hand_them_over():
         expect_eq(sorted(read_printed(paths[0]) + read_printed(paths[1])), list(range(60)), "all records, once each")
 
 
+@test
+def a_group_member_ends_while_its_broker_hangs():
+    with Cluster(1) as c:
+        c.create("t", rf=1)
+        produce(c, "t", data=(b"x" * 999 + b"\n") * 60_000)    # more than the client reads ahead
+        flags = ["-g", "g", "--from", "earliest", "--timeout", "2s", "-X", "session.timeout.ms=15000", "-b", c.bootstrap]
+        with subprocess.Popen([c.program, "topics", "consume", "t", *flags], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as member:
+            try:
+                member.stdout.readline()
+                c.pause(1)
+                _, errors = member.communicate(timeout=LIMIT_S)
+            finally:
+                member.kill()
+                c.resume(1)
+        expect(member.returncode == 3 and b"no record after offset" in errors, f"exit code {member.returncode}: {errors}")
+
+
 if __name__ == "__main__":
     main()

@@ -366,6 +366,11 @@ static int fail_stalled(const struct consume *c)
 						"or raise it on a slow link",
 						t->about.name, id, t->partitions[id]->from,
 						t->about.name);
+	if (c->printer.count > 0)
+		return cli_fail(c->cli, CLI_UNREACHABLE,
+				"group %s took its partitions back, and assigned none within "
+				"--timeout; check the connection, and see weir groups members %s",
+				c->group, c->group);
 	return cli_fail(c->cli, CLI_UNREACHABLE,
 			"group %s assigned no partitions within --timeout; it may be waiting for a "
 			"member that was killed: see weir groups members %s",
@@ -406,7 +411,7 @@ static rd_kafka_message_t *take_queued_message(struct consume_printer *r)
 	return m;
 }
 
-/* Only this wait counts towards --timeout, so a slow reader of the output causes no error. */
+/* Only this wait and failed commits count towards --timeout, not a slow reader of the output. */
 static rd_kafka_message_t *wait_for_message(struct consume_printer *r)
 {
 	struct consume *c = &r->state;

@@ -12,6 +12,8 @@
 #define RETRY_MS 100
 #define READER_MS 1000         /* the wait for the reader of a pipe before a commit */
 #define FAILING_COMMIT_MS 5000 /* the wait for a commit after another error */
+#define LEAVE_MS 5000 /* then the group notices by the closed connection, or the session's end */
+#define LEAVE_POLL_MS 5
 
 /* ---- commits --------------------------------------------------------------------------------- */
 
@@ -83,6 +85,9 @@ static rd_kafka_resp_err_t commit_positions(struct consume *c)
 	while (list->cnt && (e = send_commit(c, list, i64_max(deadline_ms - cli_now_ms(), 1))) &&
 	       record_client_is_transient(e) && cli_now_ms() + RETRY_MS < deadline_ms)
 		cli_sleep_ms(RETRY_MS);
+	/* Otherwise repeated commits would keep the command from reaching its --timeout. */
+	if (e && record_client_is_transient(e))
+		c->idle_ms += c->cli->timeout_ms;
 	rd_kafka_topic_partition_list_destroy(list);
 	return e;
 }
@@ -274,6 +279,23 @@ void consume_group_await_reader(struct consume *c)
 	}
 }
 
+/* rd_kafka_consumer_close has no timeout, and waits for as long as the coordinator hangs. */
+static void close_consumer(struct consume *c)
+{
+	int64_t deadline_ms = cli_now_ms() + i64_min(c->cli->timeout_ms, LEAVE_MS);
+	rd_kafka_queue_t *queue = rd_kafka_queue_new(c->client);
+	rd_kafka_error_t *error = rd_kafka_consumer_close_queue(c->client, queue);
+
+	while (!error && !rd_kafka_consumer_closed(c->client) && cli_now_ms() < deadline_ms) {
+		rd_kafka_message_t *m = rd_kafka_consume_queue(queue, LEAVE_POLL_MS);
+
+		if (m)
+			rd_kafka_message_destroy(m);
+	}
+	rd_kafka_error_destroy(error);
+	rd_kafka_queue_destroy(queue);
+}
+
 void consume_group_leave(struct consume *c)
 {
 	rd_kafka_resp_err_t e;
@@ -287,5 +309,5 @@ void consume_group_leave(struct consume *c)
 		warn_of_commit(c, e);
 	/* Leaving would wait for the commit that an unreachable coordinator has not answered. */
 	if (!record_client_is_transient(e))
-		rd_kafka_consumer_close(c->client);
+		close_consumer(c);
 }
