@@ -29,7 +29,7 @@ enum err txn_index_write(struct env *env, const char *dir, const struct txn_inde
 		if ((e = write_one(env, dir, v + i, end - i, &was_current)))
 			return e;
 	}
-	/* A process that was killed may not have synced the name of a file that is left as it is. */
+	/* A killed process may not have synced the name of a file that is left as it is. */
 	return was_current ? env->files->sync_dir(env, dir) : ERR_OK;
 }
 

@@ -171,11 +171,6 @@ void log_change_submit(struct partition *p, struct log_change *c)
 	list_push_back(&p->changes, &c->node);
 }
 
-bool log_change_is_pending(const struct partition *p)
-{
-	return !list_empty(&p->changes);
-}
-
 bool log_change_defer(struct partition *p, struct mail *m)
 {
 	struct mail **last = &p->deferred;

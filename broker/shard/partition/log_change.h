@@ -41,7 +41,6 @@ struct log_change {
 /* Calls nothing before it returns. */
 void log_change_submit(struct partition *, struct log_change *);
 void log_change_release(struct log_change *, enum err); /* after `hold`; calls `end` */
-bool log_change_is_pending(const struct partition *); /* one is queued or running */
 /* For a callback that needs the log itself, such as the done() of a flush.  True: the log is lent,
  * and mail->fn runs after the change's `end`.  The caller holds the partition until then. */
 bool log_change_defer(struct partition *, struct mail *);

@@ -20,7 +20,7 @@
 #define ADDRS_MAX 8    /* of one name */
 #define STAGGER_MS 250 /* RFC 8305, section 8 */
 #define SAMPLE_MS 100
-#define PROGRESS_BYTES (16 << 10) /* a peer that trickles less is as good as silent */
+#define PROGRESS_BYTES (16 << 10) /* less does not extend a deadline */
 
 /* As in Kafka's clients, the NAME:// of a listener is ignored: security.protocol decides. */
 static bool parse_with_port(struct str text, struct peer_addr *out)

@@ -29,7 +29,7 @@ must_check bool sock_is_free(int32_t loopback_port);
 int sock_listen(int32_t port);
 must_check enum err sock_complete_handshake(int fd, struct tls *, int64_t deadline_ms);
 /* tls: NULL in the clear; after an error ask tls_fd_why.  Without an extension the deadline is
- * fixed, as it must be where a server waits for a stranger. */
+ * fixed, so that an unauthenticated peer cannot extend it. */
 must_check enum err sock_send(int fd, struct tls *, const void *, size_t n, int64_t deadline_ms,
 			      struct sock_extension *);
 /* One frame without its size, in the arena.  ERR_CLOSED, ERR_TIMEOUT, ERR_LIMIT. */

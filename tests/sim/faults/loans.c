@@ -35,7 +35,7 @@ static void borrow_some(void *shard, void *world)
 	MAP_FOR (slot, &s->partitions) {
 		struct partition *p = slot->value;
 
-		if (!s->is_stopping && p->state == PARTITION_OPEN && !log_change_is_pending(p) &&
+		if (!s->is_stopping && p->state == PARTITION_OPEN && list_empty(&p->changes) &&
 		    world_odds(world, STREAM_DISK, 1, 2))
 			loans_borrow_log(p);
 	}
