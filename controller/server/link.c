@@ -15,8 +15,6 @@
 #include "common/wire/kerr.h"
 #include "controller/server/suspects.h"
 
-#define PARTIAL_REQUEST_US 100000 /* after the last complete message */
-
 static void on_grace(void *arg);
 static void on_silence(void *arg);
 static void on_gone(void *arg);
@@ -207,8 +205,9 @@ void link_contact(struct link *l)
  * reconnect and start the request over. */
 void link_note_partial_request(struct link *l)
 {
-	if (l->session == NULL ||
-	    rpc_get_heard_us(l->session->rpc) < l->contact_us + PARTIAL_REQUEST_US)
+	int64_t overdue_us = l->contact_us + l->suspect.beat_us * 3 / 2;
+
+	if (l->session == NULL || rpc_get_heard_us(l->session->rpc) <= overdue_us)
 		return;
 	link_contact(l);
 	push_answer(l);
