@@ -195,6 +195,13 @@ int64_t rpc_get_heard_us(const struct rpc *r)
 	return r->conn ? r->env->peers->heard_us(r->conn) : 0;
 }
 
+int64_t rpc_get_partial_us(const struct rpc *r)
+{
+	int64_t heard_us = rpc_get_heard_us(r);
+
+	return heard_us > r->frame_us ? heard_us : 0;
+}
+
 /* "Equal jitter": half of the wait is fixed, half is drawn. */
 int64_t rpc_backoff_ms(struct prng *p, int n, int64_t base_ms, int64_t max_ms)
 {
@@ -331,6 +338,7 @@ static void on_drained(void *arg, struct conn *conn)
 static void on_frame(void *arg, struct conn *conn, struct buf *b)
 {
 	struct rpc *r = rpc_get(arg);
+	r->frame_us = rpc_get_heard_us(r);
 	enum err e = receive(r, b);
 	arena_reset(&r->arena);
 	buf_put(b);

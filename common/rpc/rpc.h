@@ -89,6 +89,8 @@ void rpc_send_raw(struct rpc *, struct buf *, uint32_t at, uint32_t n);
 int64_t rpc_pending(const struct rpc *); /* output bytes not yet handed to the kernel */
 /* When bytes last arrived, even of an incomplete message; 0: never, or it is down. */
 int64_t rpc_get_heard_us(const struct rpc *);
+/* The same, but 0 unless those bytes belong to a message that is still incomplete. */
+int64_t rpc_get_partial_us(const struct rpc *);
 
 /* Milliseconds to wait before dialling for the nth time in a row (n from 0): doubles from base to
  * max, each time somewhere in its upper half, so that a crowd does not return at once. */

@@ -15,6 +15,7 @@ struct rpc {
 	void *arg;
 	uint32_t refs;
 	uint64_t last_id;
+	int64_t frame_us; /* the conn's heard_us at the last complete frame */
 	struct map by_id;
 	struct list calls; /* oldest first */
 	uint32_t n_calls;

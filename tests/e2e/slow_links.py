@@ -4,17 +4,19 @@ import contextlib
 import os
 import socket
 import socketserver
+import subprocess
 import sys
 import threading
 import time
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
-from lib.ports import free_base_port
+from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
+from lib.ports import PORT_STEP, free_base_port, is_free
 from lib.records import consume, produce
 
 CHUNK = 4096
+CONTROLLERS = (101, 102, 103)
 LARGE_CONFIG = "leader.replication.throttled.replicas=" + ",".join(f"{i}:1" for i in range(4000))
 
 
@@ -81,6 +83,84 @@ def make_records(n):
 
 def start_with_slow_controller():
     return start_behind_link(lambda c: c.nodes[101]["address"], "controller.quorum.bootstrap.servers=")
+
+
+@contextlib.contextmanager
+def start_with_slow_quorum(**controller_conf):
+    """A link takes each controller's port, and the controller moves to another one."""
+    with Cluster(1, controllers=3, controller_conf=controller_conf) as c, contextlib.ExitStack() as stack:
+        base, links = free_base_port(), []
+        for i, node in enumerate(CONTROLLERS):
+            moved = f"127.0.0.1:{base + i * PORT_STEP}"
+            port = int(c.nodes[node]["address"].split(":")[1])
+            c.kill(node)
+            wait_for(lambda port=port: is_free(port), 10, f"port {port} to be free")
+            links.append(stack.enter_context(SlowLink(port, moved)))
+            with open(f"{c.nodes[node]['dir']}/controller.properties", "a") as f:
+                f.write(f"listeners=CONTROLLER://{moved}\n")
+            c.restart(node)
+        c.create("first", rf=1)
+        yield c, links
+
+
+def create_large_topics(c, n, prefix="t"):
+    c.weir("topics", "create", *(f"{prefix}{i}" for i in range(n)), "-c", LARGE_CONFIG)
+
+
+@test
+def a_large_change_causes_no_election():
+    with start_with_slow_quorum() as (c, links):
+        epoch = c.json("quorum", "status")["epoch"]
+        for link in links:
+            link.rate = 200_000
+        create_large_topics(c, 20)
+        expect_eq(c.json("quorum", "status")["epoch"], epoch, "the quorum's epoch")
+
+
+@contextlib.contextmanager
+def run_controller(node):
+    """Unlike `weir local restart`, this neither waits for the controller nor loads the metadata."""
+    with open(node["log"], "a") as log, subprocess.Popen(
+            [f"{WEIR}-controller", f"{node['dir']}/controller.properties"], stdout=log, stderr=log) as process:
+        try:
+            yield
+        finally:
+            process.kill()
+
+
+def is_caught_up(c, controller):
+    return any(row["id"] == controller and row["lag"] == 0 for row in c.json("quorum", "describe")["items"])
+
+
+def check_standby_catches_up(**controller_conf):
+    """Returns the standby's log."""
+    with start_with_slow_quorum(**controller_conf) as (c, links):
+        before, passed = c.json("quorum", "status"), []
+        standby, other = (node for node in CONTROLLERS if node != before["leader"])
+        c.kill(standby)
+        for prefix in "abcd":
+            create_large_topics(c, 30, prefix)
+        for link in links:
+            link.rate, link.on_bytes = 500_000, passed.append
+        with run_controller(c.nodes[standby]):
+            wait_for(lambda: sum(passed) > 200_000, 30, "the start of the transfer")
+            c.kill(other)    # the leader now needs the standby for its majority
+            wait_for(lambda: is_caught_up(c, standby), 60, "the standby to catch up")
+            expect_eq(c.json("quorum", "status", check=False)["epoch"], before["epoch"], "the quorum's epoch")
+            c.create("last", rf=1)
+        expect(sum(passed) < 1.5 * 120 * len(LARGE_CONFIG), f"metadata was sent repeatedly: {sum(passed)} bytes")
+        return c.log_text(standby)
+
+
+@test
+def a_standby_catches_up_from_the_log():
+    expect("received a metadata snapshot" not in check_standby_catches_up(), "the standby got a snapshot")
+
+
+@test
+def a_standby_catches_up_from_a_snapshot():
+    log = check_standby_catches_up(**{"metadata.log.max.record.bytes.between.snapshots": 500_000})
+    expect("received a metadata snapshot" in log, "the standby got no snapshot")
 
 
 @test

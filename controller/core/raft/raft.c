@@ -150,6 +150,7 @@ static void dispatch(struct raft *r, const struct raft_event *ev, struct raft_ef
 	case RAFT_EV_PERSISTED: take_persisted(r, ev->seq, out); break;
 	case RAFT_EV_APPENDED: raft_on_appended(r, ev, out); break;
 	case RAFT_EV_CLOSED: take_closed(r, ev->peer, out); break;
+	case RAFT_EV_PARTIAL_MESSAGE: raft_on_partial_message(r, ev->peer, out); break;
 	case RAFT_EV_SNAPSHOT_SAVED: raft_on_saved(r, ev); break;
 	case RAFT_EV_CHUNK_STORED: raft_on_stored(r, ev, out); break;
 	case RAFT_EV_INSTALLED: raft_on_installed(r, ev, out); break;
@@ -188,6 +189,7 @@ static void take_message(struct raft *r, const struct raft_event *ev, struct raf
 		}
 		break;
 	case RAFT_HELLO: raft_on_hello(r, m, out); break;
+	case RAFT_PROGRESS: raft_on_progress(r, m); break;
 	}
 }
 

@@ -52,6 +52,7 @@ enum raft_event_kind {
 	/* A hint: the connection to this peer broke.  Followers of it pre-vote within
 	 * milliseconds; a false alarm costs a refused pre-vote. */
 	RAFT_EV_CLOSED,
+	RAFT_EV_PARTIAL_MESSAGE, /* more bytes of an incomplete message have come from this peer */
 	RAFT_EV_SNAPSHOT_SAVED,  /* and the log begins at `start` now.  Chunks are of the newest. */
 	RAFT_EV_CHUNK_STORED,    /* what store_chunk asked for */
 	RAFT_EV_INSTALLED,       /* what install asked for; on disk */
@@ -71,7 +72,7 @@ struct raft_event {
 		const struct raft_msg *msg;
 		int64_t seq;                             /* PERSISTED */
 		int64_t end;                             /* APPENDED: the log's new end */
-		int32_t peer;                            /* CLOSED, TRANSFER */
+		int32_t peer;                            /* CLOSED, PARTIAL_MESSAGE, TRANSFER */
 		struct {
 			int64_t end, start;
 		} saved;

@@ -49,6 +49,17 @@ void raft_on_append(struct raft *r, const struct raft_event *ev, struct raft_eff
 	acknowledge(r, m, end > prev ? end : i64_min(end, r->durable), out);
 }
 
+/* On a slow link, heartbeats wait behind a large append or snapshot chunk.  An election would only
+ * start the transfer over.  The message's term is not known yet, so it cannot name a new leader. */
+void raft_on_partial_message(struct raft *r, int32_t peer, struct raft_effects *out)
+{
+	if (r->role == RAFT_LEADER || peer == r->o.self.id)
+		return;
+	if (r->leader == peer)
+		raft_follow(r, out, r->term, peer);
+	raft_send(r, out, RAFT_PROGRESS, (struct raft_voter){ .id = peer });
+}
+
 /* The message is of an earlier term, or its prev does not fit. */
 void raft_refuse(struct raft *r, const struct raft_msg *m, struct raft_effects *out)
 {

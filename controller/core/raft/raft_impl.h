@@ -39,12 +39,14 @@ void raft_on_vote_reply(struct raft *, const struct raft_msg *, struct raft_effe
 /* raft_append.c */
 void raft_hear_leader(struct raft *, const struct raft_msg *, struct raft_effects *);
 void raft_on_append(struct raft *, const struct raft_event *, struct raft_effects *);
+void raft_on_partial_message(struct raft *, int32_t peer, struct raft_effects *);
 void raft_refuse(struct raft *, const struct raft_msg *, struct raft_effects *);
 
 /* raft_leader.c */
 void raft_lead(struct raft *, struct raft_effects *);
 void raft_on_appended(struct raft *, const struct raft_event *, struct raft_effects *);
 void raft_on_append_reply(struct raft *, const struct raft_msg *, struct raft_effects *);
+void raft_on_progress(struct raft *, const struct raft_msg *);
 void raft_leader_tick(struct raft *, struct raft_effects *);
 void raft_leader_commit(struct raft *, struct raft_effects *);
 void raft_feed(struct raft *, struct raft_peer *, struct raft_effects *);

@@ -105,6 +105,15 @@ void raft_on_append_reply(struct raft *r, const struct raft_msg *m, struct raft_
 	raft_try_transfer(r, out);
 }
 
+/* The peer is alive, and the message in flight is not lost: it must not be sent again. */
+void raft_on_progress(struct raft *r, const struct raft_msg *m)
+{
+	struct raft_peer *p = raft_peer_of(r, m->from);
+
+	if (r->role == RAFT_LEADER && p != NULL)
+		p->contact_ms = p->progress_ms = r->now_ms;
+}
+
 /* A disk that is no slower than the others may still finish later: its round began later, or has
  * more syncs.  So the leader also gets a multiple of the time that the majority needed. */
 static int64_t compute_disk_allowance_ms(const struct raft *r)

@@ -44,6 +44,8 @@ enum raft_msg_kind {
 	/* No leader talks to me: I would like to follow.  To everybody (-1), for the log may not
 	 * say who there is. */
 	RAFT_HELLO,
+	/* The sender is receiving a large message from the addressee.  0.3.0 ignores it. */
+	RAFT_PROGRESS,
 };
 
 struct raft_msg {

@@ -79,6 +79,10 @@ void raft_on_snapshot_reply(struct raft *r, const struct raft_msg *m, struct raf
 		raft_peer_matched(r, p, m->stored.match);
 		raft_peer_probe(p, p->match);
 	} else if (m->stored.end == p->snapshot && m->stored.end_term == p->snapshot_term) {
+		/* The response to a repeated chunk.  If it caused another one, every later chunk
+		 * would be repeated, too. */
+		if (p->is_waiting && m->stored.offset == p->offset)
+			return;
 		p->offset = m->stored.offset;
 		p->is_waiting = false;
 		p->progress_ms = r->now_ms;

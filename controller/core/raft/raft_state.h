@@ -44,7 +44,7 @@ struct raft_peer {
 	int64_t contact_ms;              /* its last answer in this term; RAFT_NEVER */
 	int64_t sent_ms;                 /* our last message with anything to answer */
 	int64_t caught_up_ms;            /* when its match last was our end; RAFT_NEVER */
-	int64_t progress_ms;             /* when it last acknowledged something new */
+	int64_t progress_ms;             /* its last new acknowledgement, or RAFT_PROGRESS */
 	bool is_waiting;                 /* a probe or a chunk is unanswered */
 	int32_t n_flight;
 	int64_t flight[RAFT_WINDOW];     /* ends of the appends that are unanswered */

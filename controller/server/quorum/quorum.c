@@ -58,6 +58,7 @@ enum err quorum_new(struct env *env, const struct quorum_options *o, const struc
 	list_init(&q->held);
 	list_init(&q->changes);
 	timer_init(&q->tick, on_tick, q);
+	timer_init(&q->partial_check, quorum_check_partial_messages, q);
 	timer_init(&q->missing, quorum_on_missing, q);
 	nudge_init(&q->announce, on_announce);
 	arena_init(&q->scratch, (size_t)64 << 20);
@@ -128,6 +129,7 @@ void quorum_stop(struct quorum *q)
 		return;
 	q->phase = QUORUM_OVER;
 	timer_clear(q->env, &q->tick);
+	timer_clear(q->env, &q->partial_check);
 	timer_clear(q->env, &q->missing);
 	timer_clear(q->env, &q->disk.tick);
 	quorum_hang_up(q);
@@ -285,6 +287,7 @@ void quorum_run(struct quorum *q)
 	q->commit_at_start = q->raft.commit;
 	quorum_witness_start(q);
 	quorum_watch_disk(q);
+	timer_after_ms(q->env, &q->partial_check, 0);
 	mem_free(runs);
 	(void)quorum_step(q, &ev);
 }

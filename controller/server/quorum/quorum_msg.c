@@ -74,7 +74,8 @@ void quorum_pack(const struct raft_msg *in, struct quorum_packed *out)
 		    in->stored.is_done);
 		break;
 	case RAFT_TIMEOUT_NOW:
-	case RAFT_HELLO: break;
+	case RAFT_HELLO:
+	case RAFT_PROGRESS: break;
 	}
 }
 
@@ -106,7 +107,7 @@ static bool take_append(const Weir__RaftMessage *m, struct raft_msg *out)
 bool quorum_unpack(const Weir__RaftMessage *m, struct raft_msg *out)
 {
 	*out = (struct raft_msg){ .from.id = m->from, .to.id = m->to, .term = m->term };
-	if (m->kind < RAFT_PRE_VOTE || m->kind > RAFT_HELLO || m->from < 0 || m->term < 0 ||
+	if (m->kind < RAFT_PRE_VOTE || m->kind > RAFT_PROGRESS || m->from < 0 || m->term < 0 ||
 	    !uuid_of(&m->from_directory, &out->from.directory) ||
 	    !uuid_of(&m->to_directory, &out->to.directory))
 		return false;
@@ -147,7 +148,8 @@ bool quorum_unpack(const Weir__RaftMessage *m, struct raft_msg *out)
 		out->stored.is_done = m->flag;
 		break;
 	case RAFT_TIMEOUT_NOW:
-	case RAFT_HELLO: break;
+	case RAFT_HELLO:
+	case RAFT_PROGRESS: break;
 	}
 	return true;
 }

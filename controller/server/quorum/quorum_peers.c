@@ -254,12 +254,13 @@ static void look_after(void *arg)
 {
 	struct peer *p = arg;
 	struct env *env = p->quorum->env;
-	int64_t now_us = env_mono_us(env), silent_ms = (now_us - p->alive_us) / 1000;
+	int64_t now_us = env_mono_us(env), silent_ms;
 
 	if (p->rpc == NULL) {
 		dial(p);
 		return;
 	}
+	silent_ms = (now_us - i64_max(p->alive_us, rpc_get_partial_us(p->rpc))) / 1000;
 	if (now_us - p->retry.at_us > WATCH_MS * 1000)
 		p->alive_us = now_us;
 	else if (silent_ms >= (int64_t)DEAF_MS << i32_min(p->tries, DEAF_DOUBLED_MAX)) {

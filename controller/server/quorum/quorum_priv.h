@@ -76,6 +76,8 @@ struct quorum {
 	bool has_raft;
 	int64_t commit_at_start;
 	struct timer tick;
+	struct timer partial_check;
+	int64_t partial_checked_us;
 	struct nudge announce;           /* appended batches, once per turn */
 	struct list peers, visitors, held, changes;
 	int32_t n_held;
@@ -135,6 +137,8 @@ void quorum_say_hello(struct quorum *);  /* to all, again */
 const struct hello *quorum_heard(const struct quorum *, int32_t id);     /* NULL: not here */
 const struct hello *quorum_at(const struct quorum *, const struct peer_addr *);  /* who is there */
 bool quorum_is_self(const struct quorum *, const struct peer_addr *);
+/* quorum_partial.c */
+void quorum_check_partial_messages(void *quorum); /* sets partial_check again */
 /* quorum_findings.c */
 /* A member of another cluster: its log is not ours, whatever its terms and offsets are. */
 bool quorum_is_foreign(const struct quorum *, const struct hello *);

@@ -42,7 +42,7 @@ TEST(every_kind_arrives_as_it_left)
 		message(RAFT_PRE_VOTE),   message(RAFT_PRE_VOTE_REPLY), message(RAFT_VOTE),
 		message(RAFT_VOTE_REPLY), message(RAFT_APPEND),         message(RAFT_APPEND_REPLY),
 		message(RAFT_SNAPSHOT),   message(RAFT_SNAPSHOT_REPLY), message(RAFT_TIMEOUT_NOW),
-		message(RAFT_HELLO),
+		message(RAFT_HELLO),      message(RAFT_PROGRESS),
 	};
 
 	v[0].vote.end = v[2].vote.end = 12;

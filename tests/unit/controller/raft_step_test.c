@@ -305,3 +305,76 @@ TEST(a_leader_that_contradicts_the_committed_log_is_ignored)
 	}
 	raft_fini(&r);
 }
+
+static void tick(int64_t now_ms)
+{
+	step((struct raft_event){ .kind = RAFT_EV_TICK, .now_ms = now_ms });
+}
+
+/* Returns the follower's role after two seconds in which only a part of a message arrives. */
+static enum raft_role receive_slowly(int32_t sender)
+{
+	struct raft_msg m;
+
+	start(3);
+	m = append(0, 0, 0, 1);
+	receive(&m);
+	for (int64_t now_ms = 1100; now_ms < 3000; now_ms += 100) {
+		step((struct raft_event){
+			.kind = RAFT_EV_PARTIAL_MESSAGE, .now_ms = now_ms, .peer = sender });
+		EXPECT(out.n == 1 && out.sent[0].msg.kind == RAFT_PROGRESS);
+		EXPECT_EQ(out.sent[0].msg.to.id, sender);
+		tick(now_ms);
+	}
+	return r.role;
+}
+
+TEST(only_the_leaders_partial_message_postpones_an_election)
+{
+	EXPECT_EQ(receive_slowly(2), RAFT_FOLLOWER);
+	tick(3600);
+	EXPECT_EQ(r.role, RAFT_PRE_CANDIDATE);
+	raft_fini(&r);
+	EXPECT_EQ(receive_slowly(3), RAFT_PRE_CANDIDATE);
+	raft_fini(&r);
+}
+
+TEST(a_leader_neither_steps_down_nor_resends_while_its_append_arrives)
+{
+	struct raft_msg m;
+
+	lead(3);
+	step((struct raft_event){ .kind = RAFT_EV_APPENDED, .now_ms = 2003, .end = 2 });
+	m = from_leader(RAFT_PROGRESS, r.term);
+	for (int64_t now_ms = 2100; now_ms < 4000; now_ms += 100) {
+		step((struct raft_event){ .kind = RAFT_EV_MESSAGE, .now_ms = now_ms, .msg = &m });
+		tick(now_ms);
+		EXPECT_EQ(r.role, RAFT_LEADER);
+		EXPECT_EQ(r.peers[0].state, RAFT_REPLICATE);
+	}
+	m.term--;
+	step((struct raft_event){ .kind = RAFT_EV_MESSAGE, .now_ms = 4300, .msg = &m });
+	tick(4300);
+	EXPECT_EQ(r.role, RAFT_FOLLOWER);
+	raft_fini(&r);
+}
+
+TEST(a_repeated_chunk_causes_no_further_chunk)
+{
+	struct raft_msg m;
+
+	lead(3);
+	step((struct raft_event){
+		.kind = RAFT_EV_SNAPSHOT_SAVED, .now_ms = 2003, .saved = { 1, 1 } });
+	tick(2100);
+	EXPECT_EQ(r.peers[1].state, RAFT_SENDING_SNAPSHOT);
+	m = from_leader(RAFT_SNAPSHOT_REPLY, r.term);
+	m.from = r.peers[1].who;
+	m.stored.end = m.stored.end_term = 1;
+	m.stored.offset = 100;
+	receive(&m);
+	EXPECT(out.n == 1 && out.sent[0].msg.snapshot.offset == 100);
+	receive(&m);
+	EXPECT_EQ(out.n, 0);
+	raft_fini(&r);
+}

@@ -118,6 +118,11 @@ static void something_happens(bool with_disks, bool with_voters)
 {
 	int32_t id = (int32_t)(1 + below(w.n)), leader = raftworld_leader(&w);
 
+	/* A hint about timing must be safe even if it is wrong. */
+	if (w.nodes[id].is_up && one_in(4))
+		raftworld_event(&w, id,
+				&(struct raft_event){ .kind = RAFT_EV_PARTIAL_MESSAGE,
+						      .peer = (int32_t)(1 + below(w.n)) });
 	switch (below(11)) {
 	case 0: cut_network(); break;
 	case 1:
