@@ -135,15 +135,22 @@ static void ask_send(struct ctl_call *c)
 	rpc_call(c->link->rpc, &c->request->base, i64_max(left_ms, 1), ask_answered, c);
 }
 
-/* True: it may be what the connection broke of, and is not sent again as it is.  Only a large one
- * can be. */
-static bool note_broken(struct ctl_call *c, enum err e)
+/* A large request may be the reason why the connection closes, so it is retried only once.  It may
+ * also have been committed, so the error must not look like a refusal. */
+static bool fail_large_request(struct ctl_call *c, enum err e)
 {
 	if (e != ERR_LIMIT && e != ERR_CLOSED)
 		return false;
-	if (protobuf_c_message_get_packed_size(&c->request->base) <= RPC_SURE_BYTES)
+	if (protobuf_c_message_get_packed_size(&c->request->base) <= RPC_SURE_BYTES ||
+	    (e == ERR_CLOSED && c->n_broken++ == 0))
 		return false;
-	return e == ERR_LIMIT || c->n_broken++ > 0;
+	c->code = e == ERR_LIMIT ? KERR_POLICY_VIOLATION : KERR_REQUEST_TIMED_OUT;
+	(void)snprintf(c->why, sizeof(c->why), "%s: split it into several requests",
+		       e == ERR_LIMIT ? "the request is too large for the controller"
+				      : "the connection to the controller closed twice. The "
+					"request may have taken effect, or be too large");
+	call_return(&c->call);
+	return true;
 }
 
 static void ask_answered(void *arg, enum err e, const ProtobufCMessage *m)
@@ -153,14 +160,8 @@ static void ask_answered(void *arg, enum err e, const ProtobufCMessage *m)
 	const Weir__Response *r = (const Weir__Response *)(const void *)m;
 
 	list_remove(&c->node);
-	if (note_broken(c, e)) {
-		c->code = KERR_POLICY_VIOLATION;
-		(void)snprintf(c->why, sizeof(c->why),
-			       "the request is too large for the controller: split it into several "
-			       "requests");
-		call_return(&c->call);
+	if (fail_large_request(c, e))
 		return;
-	}
 	/* The controller is gone, or is not the active one any more: the next one is asked. */
 	if (!c->link->is_stopped &&
 	    (e == ERR_CLOSED || (!e && r->status->code == KERR_NOT_CONTROLLER))) {

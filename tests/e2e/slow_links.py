@@ -172,6 +172,21 @@ def a_broker_forwards_a_large_request():
 
 
 @test
+def a_large_request_with_an_unknown_outcome_is_not_reported_as_refused():
+    with start_with_slow_controller() as (c, link):
+        passed = []
+
+        def cut_large_transfers(n):
+            passed.append(n)
+            if sum(passed) > 200_000:
+                passed.clear()
+                raise OSError
+        link.on_bytes = cut_large_transfers
+        done = c.weir("topics", "create", *(f"t{i}" for i in range(12)), "-c", LARGE_CONFIG, check=False)
+        expect(done.returncode == 3 and "may have taken effect" in done.stderr, f"exit code {done.returncode}: {done.stderr}")
+
+
+@test
 def a_broker_receives_large_metadata_and_health_knows_that_it_lags():
     with start_with_slow_controller() as (c, link):
         direct = ("--controller", c.nodes[101]["address"])
