@@ -228,6 +228,7 @@ static void fill_reading(const struct watched_dir *d, Weir__DiskReading *m)
 	weir__disk_reading__init(m);
 	m->path = (char *)(uintptr_t)d->dir->path;
 	m->is_offline = atomic_load(&d->dir->offline);
+	m->has_is_full = m->is_full = atomic_load(&d->dir->is_full);
 	m->median_us = clamp_number(disk_gauge_get_median_us(g));
 	m->last_us = clamp_number(g->latency_us[0]);
 	m->has_last_age_ms = g->has_succeeded;

@@ -164,6 +164,8 @@ struct files_ops {
 			 void (*each)(void *arg, const struct file_name *), void *arg);
 	enum err (*space)(struct env *, const char *path, int64_t *free_bytes,
 			  int64_t *total_bytes);
+	/* *total is 0, or this is NULL, if the file system has no fixed number of them. */
+	enum err (*inodes)(struct env *, const char *path, int64_t *n_free, int64_t *total);
 	/* Loads the range into the page cache; from a job. */
 	void (*warm)(struct file *, int64_t at, int64_t n);
 	/* Is all of the range in the page cache?  It neither waits nor loads a page.  NULL: yes. */

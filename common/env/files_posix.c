@@ -655,6 +655,19 @@ static enum err posix_space(struct env *env, const char *path, int64_t *free_byt
 	return ERR_OK;
 }
 
+static enum err posix_inodes(struct env *env, const char *path, int64_t *n_free, int64_t *total)
+{
+	(void)env;
+	struct statvfs v;
+	if (statvfs(path, &v) != 0)
+		return failed("statvfs", path);
+	/* Some network file systems report -1 free ones. */
+	bool is_known = v.f_favail <= v.f_files && v.f_files <= INT64_MAX;
+	*n_free = is_known ? (int64_t)v.f_favail : 0;
+	*total = is_known ? (int64_t)v.f_files : 0;
+	return ERR_OK;
+}
+
 static enum err failed_quietly(int quiet_errno, enum err quiet, const char *op, const char *path)
 {
 	return errno == quiet_errno ? quiet : failed(op, path);
@@ -748,6 +761,7 @@ const struct files_ops files_posix = {
 	.rmdir = posix_rmdir,
 	.list = posix_list,
 	.space = posix_space,
+	.inodes = posix_inodes,
 	.warm = posix_warm,
 	.is_warm = posix_is_warm,
 	.boot_id = posix_boot_id,

@@ -245,6 +245,8 @@ static bool tell_broker_change(struct telling *t, const Weir__BrokerChangeRecord
 		t->out->change = b->hung_dirs      ? "disk demoted: hung"
 				 : b->demoted_dirs ? "disk demoted: slow or recovering"
 						   : "disk restored";
+	else if (b->has_full_dirs)
+		t->out->change = b->full_dirs ? "disk full" : "disk has free space";
 	else if (b->has_drained)
 		t->out->change =
 			b->drained ? "drained: gets no new replicas" : "gets replicas again";

@@ -46,7 +46,7 @@ struct image_broker {
 	struct str rack;                 /* null: none */
 	struct uuid *log_dirs;
 	int32_t n_log_dirs;
-	uint32_t demoted_dirs, hung_dirs; /* see demotion.h */
+	uint32_t demoted_dirs, hung_dirs, full_dirs; /* see demotion.h */
 	bool is_fenced, in_controlled_shutdown;
 	bool is_held;                    /* fenced by an operator, until one lets it in again */
 	bool is_drained;                 /* gets no replicas until an operator wants it back */

@@ -173,6 +173,7 @@ static enum err apply_broker(struct image *im, const Weir__BrokerRecord *r)
 	b->assigns_dirs = r->assigns_dirs;
 	b->demoted_dirs = r->demoted_dirs;
 	b->hung_dirs = r->hung_dirs & r->demoted_dirs;
+	b->full_dirs = r->full_dirs;
 	b->knows_mirrors = r->knows_mirrors;
 	b->has_store = r->has_store;
 	b->retention = retention_conf_read(r->retention);
@@ -226,6 +227,8 @@ static enum err apply_broker_change(struct image *im, const Weir__BrokerChangeRe
 		b->demoted_dirs = r->demoted_dirs;
 		b->hung_dirs = r->hung_dirs & r->demoted_dirs;
 	}
+	if (r->has_full_dirs)
+		b->full_dirs = r->full_dirs;
 	if (r->n_log_dirs > 0)
 		set_log_dirs(b, r->log_dirs, r->n_log_dirs);
 	return ERR_OK;
@@ -235,10 +238,10 @@ static enum err apply_broker_change(struct image *im, const Weir__BrokerChangeRe
 static void end_demotions(struct image *im)
 {
 	for (int32_t i = 0; i < im->n_brokers; i++)
-		if (im->brokers[i]->demoted_dirs != 0) {
+		if ((im->brokers[i]->demoted_dirs | im->brokers[i]->full_dirs) != 0) {
 			struct image_broker *b = broker_own(im, i);
 
-			b->demoted_dirs = b->hung_dirs = 0;
+			b->demoted_dirs = b->hung_dirs = b->full_dirs = 0;
 		}
 }
 

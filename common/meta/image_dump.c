@@ -192,6 +192,8 @@ static void dump_broker(struct dump *d, const struct image_broker *b)
 	r.has_demoted_dirs = r.has_hung_dirs = b->demoted_dirs != 0;
 	r.demoted_dirs = b->demoted_dirs;
 	r.hung_dirs = b->hung_dirs;
+	r.has_full_dirs = b->full_dirs != 0;
+	r.full_dirs = b->full_dirs;
 	r.has_lacks_dirs = r.lacks_dirs = b->lacks_dirs;
 	r.has_lacked_dir = !uuid_is_zero(b->lacked_dir);
 	r.lacked_dir = r.has_lacked_dir ? uuid_bytes(&b->lacked_dir) : r.lacked_dir;

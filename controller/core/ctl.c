@@ -30,6 +30,7 @@ static void (*const families[])(struct ctl_result *, const struct ctl_cmd *) = {
 	[CTL_HOLD] = decide_hold,
 	[CTL_DRAIN] = decide_drain,
 	[CTL_DEMOTE_DIRS] = decide_demote_dirs,
+	[CTL_MARK_FULL_DIRS] = decide_mark_full_dirs,
 	[CTL_RELIEVE_DEMOTED] = decide_relieve_demoted,
 	[CTL_FENCE] = decide_fence,
 	[CTL_UNFENCE] = decide_unfence,

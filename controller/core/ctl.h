@@ -50,6 +50,7 @@ enum ctl_kind {
 	CTL_DRAIN,               /* an operator wants nothing new on it, or wants it back */
 	CTL_DEMOTE_DIRS,         /* sets which log directories of a broker are demoted */
 	CTL_RELIEVE_DEMOTED,     /* moves leaders off them, and hung replicas out of ISRs */
+	CTL_MARK_FULL_DIRS,      /* sets which log directories of a broker are full */
 	CTL_FENCE,               /* connection closed, silent, or it asked to be */
 	CTL_UNFENCE,
 	CTL_BEGIN_SHUTDOWN,      /* controlled: out of every ISR, leads nothing */
@@ -121,6 +122,11 @@ struct ctl_cmd {
 			uint32_t demoted_dirs, hung_dirs;
 			const char *reason;
 		} demote;
+		struct {
+			int32_t broker;
+			uint32_t dirs;
+			const char *reason;
+		} full;
 		const Weir__UnregisterBroker *unregister;
 		struct {
 			const Weir__AlterHosts *m;

@@ -86,7 +86,7 @@ static void move_leader(struct ctl_result *r, struct election e, const struct ba
 	if (image_is_moving(p) || !image_ids_has(&p->isr, o->to) ||
 	    !image_broker_active(e.image, o->to) || demotion_affects_broker(e.image, o->to))
 		return;
-	if (ctl_is_unreachable(r->cmd, o->to))
+	if (ctl_is_unreachable(r->cmd, o->to) || demotion_find_obstacle(e.image, p, o->to))
 		return;
 	for (int32_t i = 0; i < x.replicas.n; i++)
 		if (x.replicas.v[i] == o->to)

@@ -246,6 +246,8 @@ static void write_registration(struct ctl_result *r, const Weir__RegisterBroker 
 		rec->demoted_dirs = same->demoted_dirs;
 		rec->hung_dirs = same->hung_dirs;
 	}
+	rec->full_dirs = same != NULL ? same->full_dirs : 0;
+	rec->has_full_dirs = rec->full_dirs != 0;
 	rec->has_lacks_dirs = rec->lacks_dirs =
 		same != NULL ? same->lacks_dirs : old != NULL && lacks_dirs(m, old);
 	struct uuid lacked = rec->lacks_dirs ? ctl_dirs_find_lacked(m, old) : (struct uuid){ 0 };

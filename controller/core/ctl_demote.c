@@ -25,6 +25,23 @@ void decide_demote_dirs(struct ctl_result *r, const struct ctl_cmd *cmd)
 			      cmd->demote.reason);
 }
 
+static void emit_full_dirs(struct ctl_result *r, const struct image_broker *b, uint32_t full_dirs,
+			   const char *reason)
+{
+	Weir__BrokerChangeRecord *m = emit_broker_change(r, b, reason);
+
+	m->has_full_dirs = true;
+	m->full_dirs = full_dirs;
+}
+
+void decide_mark_full_dirs(struct ctl_result *r, const struct ctl_cmd *cmd)
+{
+	const struct image_broker *b = image_broker(r->ctl->image, cmd->full.broker);
+
+	if (b != NULL)
+		emit_full_dirs(r, b, cmd->full.dirs, cmd->full.reason);
+}
+
 void renew_demotions(struct ctl_result *r)
 {
 	for (int32_t i = 0; i < r->ctl->image->n_brokers; i++) {
@@ -33,6 +50,8 @@ void renew_demotions(struct ctl_result *r)
 		if (b->demoted_dirs != 0)
 			emit_demotion(r, b, b->demoted_dirs, b->hung_dirs,
 				      "renewed by a new controller");
+		if (b->full_dirs != 0)
+			emit_full_dirs(r, b, b->full_dirs, "renewed by a new controller");
 	}
 }
 
@@ -55,6 +74,8 @@ static bool relieve_replica(struct ctl_result *r, const struct image_topic *t, i
 		image_ids_drop(&e.isr, broker);
 	x = elect(&e);
 	if (x.to.leader < 0 || x.is_unclean || demotion_of_replica(im, p, x.to.leader) >= state)
+		return false;
+	if (state == DEMOTION_SLOW && demotion_find_obstacle(im, p, x.to.leader))
 		return false;
 	emit_elected(r, &e, &x,
 		     zprintf(r, "broker %d: its disk %s", broker,

@@ -180,6 +180,15 @@ void decide_elect_leaders(struct ctl_result *r, const struct ctl_cmd *cmd)
 	}
 }
 
+static const char *explain_unelected(const struct image *im, const struct image_partition *p)
+{
+	const char *obstacle = demotion_find_obstacle(im, p, p->replicas.v[0]);
+
+	if (!image_broker_active(im, p->replicas.v[0]))
+		return "not available";
+	return obstacle ? obstacle : "not in sync";
+}
+
 /* 0 preferred, 1 unclean: the protocol's numbers. */
 static struct verdict elect_one(struct ctl_result *r, const struct image_topic *t,
 				const struct ask *ask)
@@ -208,13 +217,9 @@ static struct verdict elect_one(struct ctl_result *r, const struct image_topic *
 	e.kind = type == 0 ? ELECT_PREFERRED : ELECT_UNCLEAN;
 	x = elect(&e);
 	if (type == 0 && x.to.leader != p->replicas.v[0])
-		return (struct verdict){
-			KERR_PREFERRED_LEADER_NOT_AVAILABLE,
-			zprintf(r, "Broker %d, the preferred replica, is %s.", p->replicas.v[0],
-				!image_broker_active(im, p->replicas.v[0])     ? "not available"
-				: demotion_of_replica(im, p, p->replicas.v[0]) ? "on a demoted disk"
-									       : "not in sync")
-		};
+		return (struct verdict){ KERR_PREFERRED_LEADER_NOT_AVAILABLE,
+					 zprintf(r, "Broker %d, the preferred replica, is %s.",
+						 p->replicas.v[0], explain_unelected(im, p)) };
 	if (type == 1 && x.to.leader < 0)
 		return (struct verdict){ KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE,
 					 "No replica of the partition is alive." };

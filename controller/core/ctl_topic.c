@@ -11,6 +11,7 @@
 #include "common/base/prng.h"
 #include "common/base/text.h"
 #include "common/base/uuid_pb.h"
+#include "common/meta/demotion.h"
 #include "common/meta/placement/placer.h"
 #include "controller/core/ctl_cuts.h"
 #include "controller/core/ctl_internal.h"
@@ -492,7 +493,7 @@ struct kerr_why check_assignment(struct ctl_result *r, const Weir__BrokerIds *m,
 }
 
 /* In sync from the start: every replica that is alive and, in a restored partition, has the
- * records.  The first of them leads. */
+ * records. */
 static struct image_ids first_isr(const struct ctl_result *r, const struct plan *plan, int32_t i)
 {
 	const Weir__BrokerIds *holders = plan->restored ? plan->restored->holders[i] : NULL;
@@ -508,6 +509,15 @@ static struct image_ids first_isr(const struct ctl_result *r, const struct plan 
 	return isr;
 }
 
+/* The preferred replica, unless its broker is down or has no log directory with space. */
+static int32_t choose_first_leader(const struct image *im, const struct image_ids *isr)
+{
+	for (int32_t i = 0; i < isr->n; i++)
+		if (!demotion_is_broker_full(image_broker(im, isr->v[i])))
+			return isr->v[i];
+	return isr->v[0];
+}
+
 static void write_partitions(struct ctl_result *r, struct uuid topic, int32_t from,
 			     const struct plan *plan)
 {
@@ -520,9 +530,7 @@ static void write_partitions(struct ctl_result *r, struct uuid topic, int32_t fr
 		m->partition = from + i;
 		m->replicas = ids_dup(r, &plan->replicas[i], &m->n_replicas);
 		m->isr = ids_dup(r, &isr, &m->n_isr);
-		/* The first of the assignment that is alive, so the preferred one where it can
-		 * be. */
-		m->leader = isr.v[0];
+		m->leader = choose_first_leader(r->ctl->image, &isr);
 		if (plan->restored)
 			m->leader_epoch = m->partition_epoch = plan->restored->epoch;
 		if (plan->restored && plan->restored->n_copied_ends > 0)

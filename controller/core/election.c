@@ -7,7 +7,8 @@
  *      ISR to be stays eligible, but for one that may have lost records; else nobody is
  *   3. a leader from the ISR, or from the ELR if the ISR is empty: the preferred one if that was
  *      asked for, else the present one, else the first of the assignment, each only if it is alive,
- *      not leaving, not shutting down.  Demoted ones come last.  From the ELR: it is the ISR now
+ *      not leaving, not shutting down.  Those on slow, full or hung disks come last.  From the
+ *      ELR: it is the ISR now
  *   4. nobody, and ISR and ELR are empty: the last known leader; or, if the kind is UNCLEAN, the
  *      first of the assignment that is alive.  Alone in the ISR and marked as recovering, so that
  *      it stays alone until it has made its log good
@@ -200,9 +201,19 @@ static void compare(const struct election *e, const struct image_partition *was,
 	to->leader_epoch += (out->changed & ELECTED_LEADER) != 0;
 }
 
-static enum demotion find_demotion(const struct election *e, int32_t broker)
+enum disk_rank { RANK_WELL, RANK_SLOW, RANK_FULL, RANK_HUNG };
+
+/* A slow leader still takes writes, and a full one still serves reads. */
+static enum disk_rank rank_disk(const struct election *e, int32_t broker)
 {
-	return demotion_of_replica(e->image, image_partition(e->topic, e->partition), broker);
+	const struct image_partition *p = image_partition(e->topic, e->partition);
+	enum demotion d = demotion_of_replica(e->image, p, broker);
+
+	if (d == DEMOTION_HUNG)
+		return RANK_HUNG;
+	if (demotion_is_replica_full(e->image, p, broker))
+		return RANK_FULL;
+	return d == DEMOTION_SLOW ? RANK_SLOW : RANK_WELL;
 }
 
 /* Staying with the present leader avoids an epoch, and with it a truncation round
@@ -210,16 +221,17 @@ static enum demotion find_demotion(const struct election *e, int32_t broker)
 static int32_t choose_clean(const struct election *e, const struct image_partition *to)
 {
 	if (e->kind == ELECT_PREFERRED && is_valid(e, to, to->replicas.v[0]) &&
-	    find_demotion(e, to->replicas.v[0]) == DEMOTION_NONE) {
+	    !demotion_find_obstacle(e->image, image_partition(e->topic, e->partition),
+				    to->replicas.v[0])) {
 		MARK(preferred_leader);
 		return to->replicas.v[0];
 	}
 	if (to->leader >= 0 && is_valid(e, to, to->leader))
 		return to->leader;
-	for (enum demotion d = DEMOTION_NONE; d <= DEMOTION_HUNG; d++)
+	for (enum disk_rank rank = RANK_WELL; rank <= RANK_HUNG; rank++)
 		for (int32_t i = 0; i < to->replicas.n; i++)
 			if (is_valid(e, to, to->replicas.v[i]) &&
-			    find_demotion(e, to->replicas.v[i]) == d)
+			    rank_disk(e, to->replicas.v[i]) == rank)
 				return to->replicas.v[i];
 	return -1;
 }

@@ -131,6 +131,28 @@ static void record_demotions(struct node *n, const struct judged_broker *b)
 	n->disks->submit(n, &cmd);
 }
 
+static void record_full_dirs(struct node *n, const struct judged_broker *b)
+{
+	uint32_t recorded = image_broker(n->ctl.image, b->id)->full_dirs;
+	char reason[DISK_SENTENCE_BYTES] = "";
+	struct ctl_cmd cmd = { .kind = CTL_MARK_FULL_DIRS, .full = { b->id, 0, reason } };
+	struct text t;
+
+	if (b->reported_ms < 0)
+		return;
+	text_init(&t, reason, sizeof(reason));
+	for (int32_t i = 0; i < b->n_disks; i++) {
+		bool is_full = b->disks[i].reading.is_full;
+
+		cmd.full.dirs |= (uint32_t)is_full << i;
+		if (is_full != (recorded >> i & 1))
+			text_printf(&t, "%s%s %s", t.n > 0 ? "; " : "", b->disks[i].path,
+				    is_full ? "is full" : "is no longer full");
+	}
+	if (cmd.full.dirs != recorded)
+		n->disks->submit(n, &cmd);
+}
+
 static uint32_t find_relieved_dirs(const struct image *im, const struct image_broker *b)
 {
 	uint32_t found = 0;
@@ -189,6 +211,7 @@ void broker_disks_judge_all(struct node *n)
 	is_suspect = disk_judge_update_states(&d->judge, env_mono_ms(n->env));
 	for (int32_t i = 0; i < d->judge.n_brokers; i++) {
 		record_demotions(n, d->judge.brokers[i]);
+		record_full_dirs(n, d->judge.brokers[i]);
 		send_verdict(n, get_reporter(d->judge.brokers[i]), is_suspect);
 	}
 	d->stable_offset = n->stable->offset;

@@ -82,6 +82,11 @@ static void log_broker_change(const struct image *before, const Weir__BrokerChan
 			    m->demoted_dirs ? "a broker's disk is demoted"
 					    : "a broker's disks are restored",
 			    F_I64("broker", m->id), F_Z("reason", m->reason));
+	else if (m->has_full_dirs)
+		log_warn_if(m->full_dirs != 0, "controller",
+			    m->full_dirs ? "a broker's disk is full"
+					 : "a broker's disks have free space",
+			    F_I64("broker", m->id), F_Z("reason", m->reason));
 	else if (m->has_fenced && m->fenced)
 		log_warn_if(!is_planned, "controller", "broker fenced", F_I64("broker", m->id),
 			    F_Z("reason", m->reason), F_I64("leaderless_partitions", led));

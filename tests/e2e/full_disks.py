@@ -1,7 +1,10 @@
 #!/usr/bin/python3
 """full_disks.py - the reserve of a full disk, and file systems that refuse more than appends."""
+import contextlib
 import glob
 import os
+import re
+import shutil
 import subprocess
 import sys
 
@@ -11,6 +14,7 @@ from lib.clients import producer, send, send_ok, values
 from lib.cluster import Cluster, Skipped, expect, expect_eq, main, test, wait_for
 from lib.disk import with_small_disk
 from lib.history import equal_replicas
+from lib.records import produce
 
 RESERVE = "log.dir.free.bytes.min"
 SMALL_INTERNAL_TOPICS = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3}
@@ -176,6 +180,119 @@ def writes_resume_after_a_trim_of_a_disk_without_a_free_byte():
         send_ok(p, "t", b"after", seconds=20)
         expect_eq(values(c, "t"), [b"after"], "records")
     with_small_disk(1, 32, writes_resume_after_a_trim_of_a_disk_without_a_free_byte, brokers=1, conf={RESERVE: 2 << 20})
+
+
+def wait_for_full_events(c, n):
+    wait_for(lambda: c.weir("events", "--type", "broker", "--last", "0").stdout.count("disk full") == n, 30, "the events")
+
+
+@test
+def leadership_avoids_a_full_replica_in_the_isr():
+    with Cluster(controllers=3) as c:
+        c.create("t", [[3, 1, 2], [3, 1, 2]], min_insync_replicas=2)
+        fill_to_the_reserve(c, 1)
+        wait_for_full_events(c, 1)
+        c.weir("quorum", "transfer-leader")
+        done = wait_for(lambda: (d := c.weir("cluster", "can-restart", "3", check=False)).returncode != 3 and d, 30, "a verdict")
+        expect(done.returncode == 6 and "full disk of broker 1" in done.stdout, f"can-restart: {done.stdout}")
+        c.weir("cluster", "can-restart", "1")
+        c.create("new", [[1, 2, 3]])
+        expect_eq(c.partition("new")["leader"], 2, "the new topic's leader")
+        done = c.weir("leaders", "balance", check=False)
+        expect("on a full disk" in done.stdout + done.stderr, f"the balancing names no cause: {done.stdout}")
+        c.kill(3)
+        expect_eq(c.wait_leader("t", other_than=3), 2, "the leader after a failure")
+        c.restart(3)
+        c.wait_isr("t", [1, 2, 3], 1)
+        c.weir("leaders", "move", "--from", "3")
+        expect_eq(c.partition("t", 1)["replicas"][0], 2, "the preferred leader after a move")
+        give_space(c, 1)
+        wait_for(lambda: c.weir("leaders", "balance", check=False).returncode == 0, 30, "a balancing")
+        expect_eq(c.partition("new")["leader"], 1, "the leader with space again")
+
+
+@test
+def brokers_that_are_all_full_can_be_restarted():
+    with Cluster() as c:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=2)
+        fill_to_the_reserve(c, 1, 2, 3)
+        wait_for_full_events(c, 3)
+        c.weir("cluster", "can-restart", "1")
+        c.weir("leaders", "move", "--from", "1")
+        expect(c.partition("t")["leader"] != 1, "the leader has not moved")
+
+
+def write_keyed_and_fill(c, disk, n_keys):
+    """20 MB in one segment, and 8 MiB free."""
+    c.create("t", [[1]], min_insync_replicas=1, cleanup_policy="compact")
+    produce(c, "t", "-K", ":", data=b"".join(b"%d:%d-%s\n" % (i % n_keys, i, b"x" * 1000) for i in range(20000)))
+    disk.fill(leave=8 << 20)
+    wait_for(lambda: re.search(r"fullest 8\d%", c.weir("cluster", "check", check=False).stdout), 30, "the broker to measure its disk")
+
+
+@test
+def compaction_needs_space_only_for_its_result():
+    def compaction_needs_space_only_for_its_result(c, disk):
+        write_keyed_and_fill(c, disk, 100)
+        c.weir("topics", "compact", "t")
+        expect_eq([int(v.split(b"-")[0]) for v in values(c, "t")], list(range(19900, 20000)), "the records")
+    with_small_disk(1, 48, compaction_needs_space_only_for_its_result, brokers=1, conf={RESERVE: 2 << 20})
+
+
+@test
+def compaction_without_space_is_reported_and_resumes():
+    def compaction_without_space_is_reported_and_resumes(c, disk):
+        write_keyed_and_fill(c, disk, 15000)
+        done = c.weir("topics", "compact", "t", check=False)
+        expect(done.returncode and "too little space" in done.stdout + done.stderr, f"exit code {done.returncode}: {done.stdout}")
+        wait_for(lambda: "too little space" in c.weir("cluster", "check", check=False).stdout, 30, "the problem in health")
+        expect("is nearly full" not in c.log_text(1), "the compaction filled the disk")
+        expect_eq(len(values(c, "t")), 20000, "records after the failure")
+        disk.free()
+        wait_for(lambda: len(values(c, "t")) == 15000, 40, "a compaction before the backoff of a minute ends")
+    with_small_disk(1, 48, compaction_without_space_is_reported_and_resumes, brokers=1,
+                    conf={RESERVE: 2 << 20, "log.cleaner.backoff.ms": 200})
+
+
+@test
+def commits_go_on_after_they_have_written_more_than_the_reserve():
+    def commits_go_on_after_they_have_written_more_than_the_reserve(c, disk):
+        c.create("t", partitions=200, rf=1)
+        disk.fill(leave=6 << 20)
+        wait_for(lambda: count_full(c), 30, "a full disk")
+        group = Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g"})
+        try:
+            for offset in range(1, 901):    # 9 MB
+                group.commit(offsets=[TopicPartition("t", n, offset) for n in range(200)], asynchronous=False)
+                wait_for(lambda: shutil.disk_usage(disk.path).free > 3 << 20, 20, "compaction to free the reserve")
+            expect_eq(group.committed([TopicPartition("t", 0)], 30)[0].offset, 900, "the committed offset")
+        finally:
+            group.close()
+    with_small_disk(1, 32, commits_go_on_after_they_have_written_more_than_the_reserve, brokers=1,
+                    conf={RESERVE: 8 << 20, "log.cleaner.backoff.ms": 200, **SMALL_INTERNAL_TOPICS})
+
+
+@test
+def health_names_a_lack_of_inodes():
+    def health_names_a_lack_of_inodes(c, disk):
+        with contextlib.suppress(OSError):
+            for i in range(os.statvfs(disk.path).f_ffree + 1):
+                os.close(os.open(f"{disk.path}/file{i}", os.O_CREAT))
+        wait_for(lambda: "out of inodes" in c.weir("cluster", "health", check=False).stdout, 30, "the cause in health")
+        expect_eq(c.weir("cluster", "health", check=False).returncode, 1, "the exit code")
+    with_small_disk(1, 32, health_names_a_lack_of_inodes, "ext4", brokers=1, conf={RESERVE: 2 << 20})
+
+
+@test
+def health_warns_before_a_controllers_disk_is_full():
+    def health_warns_before_a_controllers_disk_is_full(c, disk):
+        def is_reported():
+            return "controller 102: the disk" in c.weir("cluster", "check", check=False).stdout
+        disk.fill(leave=1 << 20)
+        wait_for(is_reported, 30, "the warning")
+        disk.free()
+        wait_for(lambda: not is_reported(), 30, "the warning to end")
+    with_small_disk(102, 32, health_warns_before_a_controllers_disk_is_full, brokers=1, controllers=3)
 
 
 @test

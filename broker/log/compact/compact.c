@@ -26,6 +26,7 @@ struct round {
 	int32_t epoch, first_epoch; /* of the batch that was copied last; and before the group */
 	int32_t n_indexed;          /* segments before this one were read to their end */
 	int64_t n_records;          /* to be indexed */
+	int64_t output_bytes;       /* of the group being written */
 	int64_t done_bytes;         /* of segments that were read to their end */
 	struct compact_map map;
 	struct compact_rules rules;
@@ -322,6 +323,7 @@ static void begin_writing(struct round *r)
 	plog_exchange_forget(r->env, r->dir, base);
 	r->is_trying = false;
 	r->epoch = r->first_epoch;
+	r->output_bytes = 0;
 	fail(r, compact_write_begin(&r->out, base, r->interval_bytes));
 }
 
@@ -385,6 +387,10 @@ static enum err copy_batch(struct round *r, const struct batch *b)
 		b->n_records - (out.fate == COMPACT_DROP ? 0 : out.batch.n_records);
 	if (r->is_trying || out.fate == COMPACT_DROP)
 		return ERR_OK;
+	r->output_bytes +=
+		out.fate == COMPACT_KEEP ? b->size : BATCH_HEADER_BYTES + (int64_t)out.body.n;
+	if (r->order.output_bytes_max > 0 && r->output_bytes > r->order.output_bytes_max)
+		return ERR_NOSPACE;
 	return out.fate == COMPACT_KEEP
 		       ? compact_write_same(&r->out, b)
 		       : compact_write_new(&r->out, &out.batch, out.header, out.body);

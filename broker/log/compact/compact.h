@@ -26,6 +26,7 @@ struct compact_order {
 	int64_t delete_retention_ms;
 	bool may_forget; /* tombstones, once their time is over */
 	int64_t map_bytes, buffer_bytes;
+	int64_t output_bytes_max; /* a larger new segment ends the round with ERR_NOSPACE; 0: any */
 	double map_load;
 	struct compact_producer *producers; /* by id; heap, moved */
 	int32_t n_producers;

@@ -62,6 +62,7 @@ struct dir {
 	_Atomic bool has_strays;      /* -stray directories, for DescribeLogDirs to look for */
 	_Atomic int64_t free_bytes;   /* as of the last look */
 	_Atomic int64_t total_bytes;  /* 0: not looked yet */
+	_Atomic int64_t free_inodes, total_inodes; /* total 0: unknown */
 	_Atomic int64_t dirty_units;  /* dirty_bytes.h */
 	_Atomic int64_t deleted_bytes; /* of replicas that left, until their files are removed */
 	_Atomic int64_t full_at_ms;   /* wall clock; 0: not in sight (disk_forecast.h) */

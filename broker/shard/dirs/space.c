@@ -113,6 +113,16 @@ static int64_t measure(struct broker *b, struct env *env, int dir)
 	return left;
 }
 
+static void count_inodes(struct env *env, struct dir *d)
+{
+	int64_t n_free, total;
+
+	if (!env->files->inodes || env->files->inodes(env, d->path, &n_free, &total))
+		return;
+	atomic_store(&d->free_inodes, n_free);
+	atomic_store(&d->total_inodes, total);
+}
+
 /* On a thread of the io pool; the shards read the flags without asking. */
 static void look_work(struct job *job)
 {
@@ -124,6 +134,7 @@ static void look_work(struct job *job)
 	if (!dirs_check(b->dirs, m->dir))
 		return;
 	left = measure(b, job->home, m->dir);
+	count_inodes(job->home, d);
 	dirs_retry_markers(b->dirs, m->dir);
 	if (left < enough || atomic_load(&d->has_clean_marker) ||
 	    !dirs_set_full(b->dirs, m->dir, false))

@@ -34,7 +34,7 @@ struct compact_run {
 	struct compaction *round;
 	struct exchange_run exchange;
 	struct call *back;
-	bool must_end;
+	bool must_end, lacks_space;
 	bool must_clear;                    /* the old segments of the last exchange */
 	int64_t slice_bytes, counted_bytes; /* counted: by the throttle */
 };
@@ -76,6 +76,8 @@ static void begin_round(struct compact_run *r)
 		.delete_retention_ms = p->conf.delete_retention_ms,
 		.may_forget = are_all_in_sync(p),
 		.map_bytes = c->cleaner_map_bytes / threads,
+		.output_bytes_max =
+			compacting_has_room(p, &r->extent) ? 0 : i64_max(note->spare_bytes, 1),
 		.buffer_bytes = i64_max(c->cleaner_buffer_bytes / threads, 1024),
 		.map_load =
 			c->cleaner_load >= 0.1 && c->cleaner_load <= 0.95 ? c->cleaner_load : 0.9,
@@ -102,6 +104,11 @@ static bool needs_preparation(struct log_change *c)
 	struct compact_run *r = CONTAINER_OF(c, struct compact_run, preparation);
 
 	r->need = is_over(r) ? COMPACT_NOTHING : compacting_find_need(r->p, &r->extent);
+	r->p->compact->spare_bytes = compacting_get_spare_bytes(r->p);
+	r->lacks_space = r->need == COMPACT_ROUND && !compacting_has_room(r->p, &r->extent) &&
+			 r->p->compact->spare_bytes < COMPACT_SPARE_BYTES_MIN;
+	if (r->lacks_space)
+		return false;
 	return r->need == COMPACT_ROUND ? !plog_was_compacted(r->p->log)
 					: r->need != COMPACT_NOTHING;
 }
@@ -122,6 +129,8 @@ static void end_preparation(struct log_change *c, enum err e)
 	struct compact_run *r = CONTAINER_OF(c, struct compact_run, preparation);
 	struct partition *p = r->p;
 
+	if (r->lacks_space)
+		e = ERR_NOSPACE;
 	if (!e && r->need == COMPACT_OLDEST) {
 		p->compact->oldest_at = r->extent.from;
 		p->compact->oldest_ms = r->oldest_ms;

@@ -17,10 +17,12 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/log_change.h"
 #include "common/base/log.h"
+#include "common/meta/topic_names.h"
 
 #define WORKERS_MAX 64
-#define COMMIT_WAIT_MS 5000 /* then a request compacts only the committed segments */
-#define WANTED_AGAIN_MS 20  /* its last segment is on the way to the device */
+#define COMMIT_WAIT_MS 5000               /* then a request compacts only the committed segments */
+#define RESERVE_SEGMENT_BYTES (128 << 10) /* of an internal topic on a full disk */
+#define WANTED_AGAIN_MS 20                /* its last segment is on the way to the device */
 
 struct candidate {
 	double ratio; /* of dirty bytes; 2: wanted; -1: none */
@@ -65,10 +67,9 @@ static void looked(struct call *);
 static void run_work(struct call *);
 static void ran(struct call *);
 static void look_at(struct partition *, struct candidate *best);
-static void roll_if_overdue(struct partition *);
+static void roll_if_due(struct partition *);
 static bool is_idle(const struct partition *, int64_t now_ms);
 static bool is_overdue(struct partition *, const struct compact_extent *);
-static bool has_room(const struct partition *, const struct compact_extent *);
 
 struct compacting *compacting_new(struct broker *b)
 {
@@ -223,7 +224,7 @@ static void look_for_worker(struct partition *p, void *arg)
 
 	note_trouble(p, &w->troubles);
 	look_at(p, &w->found);
-	roll_if_overdue(p);
+	roll_if_due(p);
 }
 
 static void look_work(struct call *call)
@@ -254,12 +255,21 @@ static bool may_compact(const struct partition *p)
 	return discard_is_allowed(p, DISCARD_COMPACTED) && discard_is_allowed(p, DISCARD_EXPIRED);
 }
 
+/* After a lack of space, more space ends the backoff. */
+static bool is_backing_off(const struct partition *p, int64_t now_ms)
+{
+	const struct compact_note *n = p->compact;
+
+	return n->next_ms > now_ms &&
+	       (n->err != ERR_NOSPACE ||
+		compacting_get_spare_bytes(p) <= 2 * n->spare_bytes + COMPACT_SPARE_BYTES_MIN);
+}
+
 static bool is_idle(const struct partition *p, int64_t now_ms)
 {
 	return p->state == PARTITION_OPEN && p->conf.is_compacted && !p->move &&
 	       !scrubbing_mends(p) &&
-	       (!p->compact || (!p->compact->run && p->compact->next_ms <= now_ms)) &&
-	       may_compact(p);
+	       (!p->compact || (!p->compact->run && !is_backing_off(p, now_ms))) && may_compact(p);
 }
 
 static bool is_dirty_enough(struct partition *p, const struct compact_extent *extent)
@@ -327,7 +337,7 @@ static void look_at(struct partition *p, struct candidate *best)
 		return;
 	}
 	ratio = is_wanted ? 2 : compact_ratio(&extent);
-	if (ratio > best->ratio && has_room(p, &extent))
+	if (ratio > best->ratio)
 		*best = (struct candidate){ ratio, p->topic_id, p->number, p->dir,
 					    best->is_waiting };
 }
@@ -355,8 +365,17 @@ void compacting_note_truncation(struct partition *p, int64_t offset)
 		p->compact->oldest_at = -1;
 }
 
-/* The new segment lies beside the old ones for a while: that may not be what fills the disk. */
-static bool has_room(const struct partition *p, const struct compact_extent *extent)
+int64_t compacting_get_spare_bytes(const struct partition *p)
+{
+	const struct broker *b = p->shard->broker;
+	int64_t free_bytes = atomic_load(&b->dirs->v[p->dir].free_bytes);
+
+	if (!dirs_is_full(b->dirs, p->dir))
+		free_bytes -= atomic_load(&b->free_bytes_min);
+	return i64_max(free_bytes, 0) / 2;
+}
+
+bool compacting_has_room(const struct partition *p, const struct compact_extent *extent)
 {
 	const struct dir *d = &p->shard->broker->dirs->v[p->dir];
 	int64_t most = i64_min(extent->clean_bytes + extent->dirty_bytes, p->conf.segment_bytes);
@@ -391,7 +410,7 @@ struct compact_note *compacting_note(struct partition *p)
 struct requested_roll {
 	struct log_change change;
 	int64_t offset;
-	bool is_for_lag; /* not for a request, unless one comes meanwhile */
+	bool is_automatic; /* not for a request, unless one comes meanwhile */
 };
 
 static void note_request(struct partition *p, enum err e)
@@ -417,7 +436,7 @@ static void end_roll(struct log_change *c, enum err e)
 	struct requested_roll *roll = CONTAINER_OF(c, struct requested_roll, change);
 	struct partition *p = c->p;
 	bool has_rolled = !e && roll->offset >= 0;
-	bool is_requested = !roll->is_for_lag || p->compact->is_wanted;
+	bool is_requested = !roll->is_automatic || p->compact->is_wanted;
 
 	mem_free(roll);
 	p->compact->is_rolling = false;
@@ -438,7 +457,7 @@ static void end_roll(struct log_change *c, enum err e)
 }
 
 /* The last segment of an idle log would never be closed by itself. */
-static void begin_roll(struct partition *p, bool is_for_lag)
+static void begin_roll(struct partition *p, bool is_automatic)
 {
 	struct requested_roll *roll;
 
@@ -447,7 +466,7 @@ static void begin_roll(struct partition *p, bool is_for_lag)
 	p->compact->is_rolling = true;
 	roll = mem_alloc(sizeof(*roll));
 	roll->change = (struct log_change){ .work = roll_log, .end = end_roll };
-	roll->is_for_lag = is_for_lag;
+	roll->is_automatic = is_automatic;
 	log_change_submit(p, &roll->change);
 }
 
@@ -457,15 +476,24 @@ void compacting_want(struct partition *p)
 	begin_roll(p, false);
 }
 
-static void roll_if_overdue(struct partition *p)
+static bool is_roll_due(const struct partition *p)
 {
-	const struct dirs *dirs = p->shard->broker->dirs;
 	int64_t lag_ms = p->conf.max_compaction_lag_ms;
-	struct env *env = p->shard->env;
 
-	if (lag_ms < INT64_MAX && is_idle(p, env_mono_ms(env)) && !plog_is_lent(p->log) &&
-	    !dirs_is_stalled(dirs, p->dir) && !dirs_is_full(dirs, p->dir) &&
-	    plog_may_have_begun_before(p->log, env_wall_ms(env) - lag_ms))
+	if (!dirs_is_full(p->shard->broker->dirs, p->dir))
+		return lag_ms < INT64_MAX &&
+		       plog_may_have_begun_before(p->log, env_wall_ms(p->shard->env) - lag_ms);
+	/* Their active segments together could be many times as large as the reserve. */
+	return topic_name_internal(p->topic) &&
+	       compacting_get_spare_bytes(p) >= COMPACT_SPARE_BYTES_MIN &&
+	       plog_compact_segment(p->log, plog_segments(p->log) - 1).bytes >
+		       RESERVE_SEGMENT_BYTES;
+}
+
+static void roll_if_due(struct partition *p)
+{
+	if (is_idle(p, env_mono_ms(p->shard->env)) && !plog_is_lent(p->log) &&
+	    !dirs_is_stalled(p->shard->broker->dirs, p->dir) && is_roll_due(p))
 		begin_roll(p, true);
 }
 
@@ -481,6 +509,9 @@ bool compacting_trouble(const struct partition *p, char *why, size_t cap)
 		return false;
 	if (n->err == ERR_CORRUPT)
 		snprintf(why, cap, "the batch at offset %lld is damaged", (long long)n->bad_offset);
+	else if (n->err == ERR_NOSPACE)
+		snprintf(why, cap,
+			 "its disk has too little space for a compacted segment: free some");
 	else
 		snprintf(why, cap, "%s", err_text(n->err));
 	return true;

@@ -27,11 +27,13 @@ struct compact_note {
 	int64_t next_ms;         /* monotonic: not before, after a failure */
 	int32_t n_failures;      /* since the last one that went well */
 	enum err err;            /* why the last round ended; ERR_OK: well */
+	int64_t spare_bytes;     /* ERR_NOSPACE: compacting_get_spare_bytes at the round's start */
 	int64_t bad_offset;      /* ERR_CORRUPT: of the batch that cannot be read */
 	struct compact_counts counts; /* of the round under way, or of the last one */
 };
 
 #define COMPACT_TROUBLE_MAX 480
+#define COMPACT_SPARE_BYTES_MIN (512 << 10) /* with less, the exchange itself could fail */
 
 struct compacting;
 struct compacting *compacting_new(struct broker *);
@@ -54,6 +56,11 @@ enum compact_need {
 	COMPACT_ROUND,
 };
 enum compact_need compacting_find_need(struct partition *, struct compact_extent *);
+/* A new segment lies beside the old ones for a while, and must not fill the disk.  Unless even the
+ * largest possible one fits, it gets the spare bytes: half of what is free above the reserve, or
+ * of the reserve on a full disk. */
+bool compacting_has_room(const struct partition *, const struct compact_extent *);
+int64_t compacting_get_spare_bytes(const struct partition *);
 /* When its next round may begin, in ms from now; -1: it is not dirty enough. */
 int64_t compacting_next_ms(struct partition *, const struct compact_extent *);
 struct compact_note *compacting_note(struct partition *);

@@ -31,6 +31,9 @@ static void fill_dir(Weir__LogDirCondition *to, const struct dir *from, int64_t 
 	to->total_bytes = atomic_load(&from->total_bytes);
 	to->has_free_bytes = to->has_total_bytes = to->total_bytes > 0;
 	to->free_bytes = atomic_load(&from->free_bytes);
+	to->total_inodes = atomic_load(&from->total_inodes);
+	to->has_free_inodes = to->has_total_inodes = to->total_inodes > 0;
+	to->free_inodes = atomic_load(&from->free_inodes);
 	to->has_free_bytes_min = true;
 	to->free_bytes_min = free_bytes_min;
 	to->has_full_in_ms = full_at_ms > 0;

@@ -18,6 +18,7 @@ const struct node_check_info node_checks[NODE_CHECKS] = {
 	[CHECK_PEERS] = { "peers", NULL, "doctor" },
 	[CHECK_REGISTRATIONS] = { "registrations", "no node is being refused", NULL },
 	[CHECK_CONTROLLER_DISKS] = { "controller disks", NULL, "quorum describe" },
+	[CHECK_CONTROLLER_SPACE] = { "controller space", NULL, NULL },
 	[CHECK_REACHABILITY] = { "reachability", NULL, NULL },
 	[CHECK_DISK_LATENCY] = { "disk latency", NULL, "events --type broker" },
 	[CHECK_TOKEN_KEYS] = { "token keys", NULL, NULL },

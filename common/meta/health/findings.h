@@ -23,6 +23,7 @@ enum node_check {
 	CHECK_PEERS,   /* connections between nodes, at their advertised addresses */
 	CHECK_REGISTRATIONS,
 	CHECK_CONTROLLER_DISKS,
+	CHECK_CONTROLLER_SPACE,
 	CHECK_REACHABILITY,
 	CHECK_DISK_LATENCY,
 	CHECK_TOKEN_KEYS,

@@ -352,7 +352,8 @@ void finding_add_reported(struct arena *mem, struct finding *f, const Weir__Node
 static enum health_source get_source(enum node_check check)
 {
 	if (check == CHECK_VOTERS || check == CHECK_REGISTRATIONS ||
-	    check == CHECK_CONTROLLER_DISKS || check == CHECK_BALANCE)
+	    check == CHECK_CONTROLLER_DISKS || check == CHECK_CONTROLLER_SPACE ||
+	    check == CHECK_BALANCE)
 		return SOURCE_CONTROLLER;
 	return check >= CHECK_GROUPS ? SOURCE_COORDINATORS : SOURCE_BROKERS;
 }

@@ -7,6 +7,7 @@
 /* From here on a disk is worth a look; nothing is refused before it is as good as full. */
 #define DISK_FULL_PERCENT 95
 #define DISK_FILLING_PERCENT 85
+#define SEGMENT_INODES 4 /* a log, two indexes and a producer snapshot */
 #define DISK_FULL_SOON_MS INT64_C(86400000)
 #define CERTIFICATE_SOON_MS (30 * INT64_C(86400000))
 
@@ -15,6 +16,7 @@ struct survey {
 	int32_t asked, silent; /* silent: fenced ones, too */
 	int worst_percent;     /* -1: none is known */
 	int32_t worst_broker;
+	bool is_worst_by_inodes;
 	int64_t full_in_ms; /* the disk that is full first; DISK_FULL_SOON_MS: none before */
 	int32_t full_broker;
 	const char *full_path;
@@ -24,6 +26,11 @@ struct survey {
 };
 
 /* ---- what each says of itself ---------------------------------------------------------------- */
+
+static bool lacks_inodes(const Weir__LogDirCondition *d)
+{
+	return d->total_inodes > 0 && d->free_inodes < SEGMENT_INODES;
+}
 
 static void tell_dir(struct survey *s, int32_t broker, const Weir__LogDirCondition *d)
 {
@@ -37,6 +44,15 @@ static void tell_dir(struct survey *s, int32_t broker, const Weir__LogDirConditi
 					  "offline: repair the disk and restart the broker",
 					  broker, d->path)
 				     .at);
+	else if (lacks_inodes(d))
+		finding_tell(
+			mem, &s->disks,
+			arena_printf(mem,
+				     "broker %d: disk of %s is out of inodes, writes that need "
+				     "a new segment or partition are refused: delete files "
+				     "or topics",
+				     broker, d->path)
+				.at);
 	else
 		finding_tell(
 			mem, &s->disks,
@@ -50,12 +66,22 @@ static void tell_dir(struct survey *s, int32_t broker, const Weir__LogDirConditi
 				.at);
 }
 
+static void note_usage(struct survey *s, int32_t broker, int64_t n_free, int64_t total,
+		       bool is_of_inodes)
+{
+	int percent = total > 0 ? (int)(100 - (double)n_free * 100 / (double)total) : -1;
+
+	if (percent <= s->worst_percent || (is_of_inodes && percent < DISK_FILLING_PERCENT))
+		return;
+	s->worst_percent = percent;
+	s->worst_broker = broker;
+	s->is_worst_by_inodes = is_of_inodes;
+}
+
 static void look_at_dir(struct survey *s, int32_t broker, const Weir__LogDirCondition *d)
 {
-	int percent;
-
 	s->is_full |= !d->is_offline && d->is_full;
-	if (d->is_offline || d->is_full)
+	if (d->is_offline || d->is_full || lacks_inodes(d))
 		tell_dir(s, broker, d);
 	if (d->is_offline || !d->has_total_bytes || d->total_bytes <= 0)
 		return;
@@ -64,11 +90,8 @@ static void look_at_dir(struct survey *s, int32_t broker, const Weir__LogDirCond
 		s->full_broker = broker;
 		s->full_path = d->path;
 	}
-	percent = (int)(100 - (double)d->free_bytes * 100 / (double)d->total_bytes);
-	if (percent > s->worst_percent) {
-		s->worst_percent = percent;
-		s->worst_broker = broker;
-	}
+	note_usage(s, broker, d->free_bytes, d->total_bytes, false);
+	note_usage(s, broker, d->free_inodes, d->total_inodes, true);
 }
 
 /* Nothing fails yet. */
@@ -233,10 +256,11 @@ static void judge_room(struct survey *s)
 		    : s->worst_percent < 0
 			    ? "not checked yet"
 			    : arena_printf(s->mem,
-					   "fullest %d%% (broker %d), 0 failed directories, %d "
+					   "fullest %d%%%s (broker %d), 0 failed directories, %d "
 					   "broker%s silent",
-					   s->worst_percent, s->worst_broker, s->silent,
-					   s->silent == 1 ? "" : "s")
+					   s->worst_percent,
+					   s->is_worst_by_inodes ? " of its inodes" : "",
+					   s->worst_broker, s->silent, s->silent == 1 ? "" : "s")
 				      .at;
 	if (s->full_in_ms < DISK_FULL_SOON_MS) {
 		f->grade = i32_max((int32_t)f->grade, GRADE_WARNING);

@@ -85,7 +85,8 @@ static int32_t find_weakest_partitions(struct spread *s, const struct image *im,
 			int32_t own;
 
 			for (int32_t r = 0; r < p->isr.n; r++)
-				if (demotion_of_replica(im, p, p->isr.v[r]) != DEMOTION_HUNG)
+				if (demotion_of_replica(im, p, p->isr.v[r]) != DEMOTION_HUNG &&
+				    !demotion_is_replica_full(im, p, p->isr.v[r]))
 					add_broker(s, im, p->isr.v[r]);
 			own = count_spare_hosts(s, i32_min(min_isr, p->replicas.n));
 			n = own < *spare ? 1 : n + (own == *spare);

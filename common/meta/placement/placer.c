@@ -41,7 +41,7 @@ struct placer *placer_new(struct arena *a, const struct image *im, uint64_t seed
 			(struct seat){ .id = b->id,
 				       .rack = rack_of(p, str_null(b->rack) ? STR("") : b->rack),
 				       .is_alive = image_broker_active(im, b->id),
-				       .is_demoted = b->demoted_dirs != 0,
+				       .is_demoted = (b->demoted_dirs | b->full_dirs) != 0,
 				       .takes = is_open,
 				       .gives = is_open && !b->is_fenced,
 				       .can_lead = is_open && !b->is_fenced };

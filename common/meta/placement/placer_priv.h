@@ -15,7 +15,7 @@ struct rack {
 struct seat {                            /* a broker */
 	int32_t id, rack;
 	bool is_alive;
-	bool is_demoted; /* one of its disks */
+	bool is_demoted; /* one of its disks is, or is full */
 	bool takes, gives;               /* replicas */
 	bool can_lead;
 	struct tally holds, leads;       /* leads: is first in that many partitions */

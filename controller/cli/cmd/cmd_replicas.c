@@ -585,10 +585,14 @@ static int cmd_replicas_cancel(struct cli *cli)
 {
 	struct plan plan = { 0 };
 	struct view_walk w;
+	struct topic_partition tp;
 	struct view v;
-	int code = view_load_for_change(cli, &v);
+	int code;
 
-	if (code)
+	for (int i = 0; i < cli->n_args; i++)
+		if (!cli_partition_arg(cli, cli->args[i], &tp))
+			return CLI_USAGE;
+	if ((code = view_load_for_change(cli, &v)))
 		return code;
 	view_walk_init(&w, &v, NULL, 0);
 	while (view_walk_partition(&w))

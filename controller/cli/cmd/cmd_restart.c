@@ -78,14 +78,20 @@ static void print_harmed(struct cli *cli, const struct view *v, const struct ver
 /* Somebody's return may make it safe; who is down comes back when it is started. */
 static void print_next(struct cli *cli, const struct view *v)
 {
-	const struct image_broker *down = NULL;
+	const struct image_broker *down = NULL, *full = NULL;
 	const char *remedy;
 
 	for (int32_t i = 0; i < v->image->n_brokers && !down; i++)
 		if (!image_broker_active(v->image, v->image->brokers[i]->id))
 			down = v->image->brokers[i];
+	for (int32_t i = 0; i < v->image->n_brokers && !full; i++)
+		if (v->image->brokers[i]->full_dirs)
+			full = v->image->brokers[i];
 	remedy = down ? local_remedy(cli, v, down->id) : NULL;
-	if (!down)
+	if (!down && full)
+		printf("    next: free space on the full disk of broker %d: %s cluster health\n",
+		       full->id, cli->program);
+	else if (!down)
 		printf("    next: %s isr list --shrunk\n", cli->program);
 	else if (down->is_held)
 		printf("    next: %s brokers unfence %d\n", cli->program, down->id);

@@ -8,23 +8,28 @@ enum partition_harm restart_judge_partition(const struct view_walk *w, const int
 					    int n)
 {
 	const struct image_partition *p = w->partition;
-	int32_t stopped = 0, left = 0;
+	const struct image *im = w->view->image;
+	int32_t needed = i32_min(census_min_isr(im, w->topic), p->replicas.n);
+	int32_t stopped = 0, left = 0, with_space = 0, left_with_space = 0;
 
 	for (int32_t i = 0; i < p->isr.n; i++) {
+		bool works = demotion_of_replica(im, p, p->isr.v[i]) != DEMOTION_HUNG;
+		bool has_space = works && !demotion_is_replica_full(im, p, p->isr.v[i]);
 		bool stops = false;
 
 		for (int k = 0; k < n; k++)
 			stops |= brokers[k] == p->isr.v[i];
 		stopped += stops;
-		left += !stops &&
-			demotion_of_replica(w->view->image, p, p->isr.v[i]) != DEMOTION_HUNG;
+		left += !stops && works;
+		with_space += has_space;
+		left_with_space += !stops && has_space;
 	}
 	if (stopped == 0)
 		return HARM_NONE;
 	if (left == 0)
 		return HARM_OFFLINE;
-	return left < i32_min(census_min_isr(w->view->image, w->topic), p->replicas.n) ? HARM_BELOW
-										       : HARM_NONE;
+	/* If full disks block the writes already, a restart may be the way to more space. */
+	return (with_space >= needed ? left_with_space : left) < needed ? HARM_BELOW : HARM_NONE;
 }
 
 struct restart_harm restart_harm(const struct view *v, int32_t broker)

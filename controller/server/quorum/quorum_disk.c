@@ -11,6 +11,7 @@
 #define PROBE_DISK 1     /* threads of its own, so that the log's rounds never queue behind it */
 #define PROBE_BYTES 4096 /* a whole page needs no read */
 #define RETRY_MS 10000
+#define FREE_PERCENT_MIN 5
 
 /* The file loses its name at once, so that it appears in no backup. */
 static enum err open_probe_file(struct quorum *q)
@@ -23,6 +24,19 @@ static enum err open_probe_file(struct quorum *q)
 	return e == ERR_OK ? q->env->files->unlink(q->env, path) : e;
 }
 
+static const char *find_shortage(struct env *env, const char *dir)
+{
+	int64_t n_free, total;
+
+	if (!env->files->space(env, dir, &n_free, &total) &&
+	    n_free < total / 100 * FREE_PERCENT_MIN)
+		return "space";
+	if (env->files->inodes && !env->files->inodes(env, dir, &n_free, &total) &&
+	    n_free < total / 100 * FREE_PERCENT_MIN)
+		return "inodes";
+	return NULL;
+}
+
 static void run_probe(struct job *job)
 {
 	static const uint8_t page[PROBE_BYTES] = { 1 };
@@ -30,6 +44,7 @@ static void run_probe(struct job *job)
 	struct quorum_disk *d = &q->disk;
 	struct file_iov iov = { page, sizeof(page) };
 
+	d->found_shortage = find_shortage(q->env, q->o->dir);
 	d->result = d->file != NULL ? ERR_OK : open_probe_file(q);
 	if (d->result == ERR_OK)
 		d->result = d->file->ops->writev(d->file, &iov, 1, 0);
@@ -48,6 +63,7 @@ static void finish_probe(struct job *job)
 	struct quorum_disk *d = &q->disk;
 
 	d->is_submitted = false;
+	d->shortage = d->found_shortage;
 	if (d->result != ERR_IO)
 		disk_watch_end_probe(&d->watch);
 	if (d->result == ERR_OK)
@@ -152,4 +168,10 @@ void quorum_check_disk(const struct quorum *q, struct arena *mem, Weir__NodeFind
 			"check that disk",
 			q->o->id, q->o->dir,
 			(long long)(disk_watch_get_delay_ms(&q->disk.watch) / 1000));
+	if (q->disk.shortage)
+		findings_add(
+			mem, all, CHECK_CONTROLLER_SPACE, GRADE_WARNING,
+			"controller %d: the disk of %s has under %d%% of its %s free, and a "
+			"controller exits if it cannot write: delete files, or enlarge the disk",
+			q->o->id, q->o->dir, FREE_PERCENT_MIN, q->disk.shortage);
 }

@@ -15,10 +15,12 @@ struct quorum_disk {
 	int64_t probed_ms; /* when the last successful probe began; 0: never */
 	int64_t retry_ms;  /* after an error, no probe begins earlier */
 	bool is_submitted;
+	const char *shortage; /* "space" or "inodes"; NULL: none at the last probe */
 	/* The job's while it is submitted. */
 	struct job job;
 	struct file *file;
 	enum err result;
+	const char *found_shortage;
 };
 
 void quorum_watch_disk(struct quorum *); /* once Raft runs */

@@ -328,6 +328,11 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 	case CTL_ALTER_BALANCER:
 	case CTL_BALANCE: hostile_balancer(w, p, a, &c); break;
 	case CTL_DEMOTE_DIRS: draw_demotion(p, &c); break;
+	case CTL_MARK_FULL_DIRS:
+		c.full.broker = (int32_t)prng_below(p, 5);
+		c.full.dirs = (uint32_t)prng_below(p, 4);
+		c.full.reason = NULL;
+		break;
 	case CTL_RELIEVE_DEMOTED:
 	case CTL_ACTIVATE:
 	case CTL_REBALANCE:

@@ -5,6 +5,7 @@
  * command opens places, or lets all of them move; the placer does the rest, and what differs is the
  * plan. Partitions that move already and are asked for again are in it, too: so they are waited
  * for, and a new throttle holds for them. */
+#include "common/meta/demotion.h"
 #include "common/meta/placement/placer.h"
 #include "controller/cli/model/placement/plan.h"
 
@@ -171,8 +172,7 @@ static int32_t *firsts_of(const struct table *t)
 	return n;
 }
 
-/* The place of the one that is to be first instead: in sync, and first elsewhere least often; 0:
- * nobody. */
+/* The position of the in-sync replica that can lead and is preferred least often; 0: none. */
 static int32_t successor(const struct table *t, const struct image_partition *now,
 			 const struct image_ids *r, int32_t *firsts)
 {
@@ -182,6 +182,7 @@ static int32_t successor(const struct table *t, const struct image_partition *no
 		for (int32_t b = 0; b < t->image->n_brokers; b++)
 			if (t->image->brokers[b]->id == r->v[k] &&
 			    image_ids_has(&now->isr, r->v[k]) &&
+			    !demotion_find_obstacle(t->image, now, r->v[k]) &&
 			    (of_best == NULL || firsts[b] < *of_best)) {
 				best = k;
 				of_best = &firsts[b];
