@@ -212,10 +212,12 @@ static void resolve_throttles(struct partition *p, const struct image_topic *t)
 	struct str leader = image_topic_config(t, STR("leader.replication.throttled.replicas"));
 	struct str follower = image_topic_config(t, STR("follower.replication.throttled.replicas"));
 	const struct image_ids *all = &image_partition(t, p->number)->replicas;
+	int32_t self = p->shard->broker->conf->node_id;
 
-	p->slow = 0;
+	/* As in Kafka, the list names the leader.  An entry for a follower limits that one only. */
+	p->slow = topic_conf_throttles(leader, p->number, self) ? UINT32_MAX : 0;
 	for (int32_t i = 0; i < all->n; i++)
 		if (topic_conf_throttles(leader, p->number, all->v[i]))
 			p->slow |= 1u << i;
-	p->is_slow = topic_conf_throttles(follower, p->number, p->shard->broker->conf->node_id);
+	p->is_slow = topic_conf_throttles(follower, p->number, self);
 }

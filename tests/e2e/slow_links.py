@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """slow_links.py - a transfer that takes longer than a timeout finishes as long as its bytes flow."""
+import collections
 import contextlib
 import os
 import socket
@@ -11,6 +12,7 @@ import time
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib.clients import producer, send_ok
 from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
 from lib.ports import PORT_STEP, free_base_port, is_free
 from lib.records import consume, produce
@@ -64,17 +66,18 @@ class SlowLink(socketserver.ThreadingTCPServer):
 
 
 @contextlib.contextmanager
-def start_behind_link(find_target, option):
-    """One broker, whose `option` names a link to the address that find_target returns."""
-    with Cluster(1) as c, SlowLink(free_base_port(), find_target(c)) as link:
+def start_behind_link(find_target, option, brokers=1):
+    """Broker 1's `option` names a link to the address that find_target returns."""
+    with Cluster(brokers) as c, SlowLink(free_base_port(), find_target(c)) as link:
         with open(f"{c.nodes[1]['dir']}/broker.properties", "a") as f:
             f.write(f"{option}{link.address}\n")
         c.restart(1)
         yield c, link
 
 
-def start_with_slow_clients():
-    return start_behind_link(lambda c: c.bootstrap, "advertised.listeners=PLAINTEXT://")
+def start_with_slow_clients(brokers=1):
+    """Its followers use the link, too."""
+    return start_behind_link(lambda c: c.brokers[1]["address"], "advertised.listeners=PLAINTEXT://", brokers)
 
 
 def make_records(n):
@@ -240,6 +243,67 @@ def produce_queues_no_more_than_the_link_carries_in_time():
         c.weir("topics", "produce", "t", f"{c.dir}/input", "--timeout", "8s")
         link.rate = None
         expect_eq(consume(c, "t").split(), records, "the records")
+
+
+def fill_on_broker_1(c, topic, partitions):
+    c.create(topic, [[1]] * partitions, min_insync_replicas=1)
+    p = producer(c)
+    for partition in list(range(partitions)) * 3:
+        send_ok(p, topic, os.urandom(500_000), partition)
+
+
+def count_moving(c, topic):
+    return sum(len(p["isr"]) < len(p["replicas"]) for p in c.json("partitions", "list", topic)["items"])
+
+
+@test
+def writes_do_not_wait_for_a_replica_that_catches_up():
+    with start_with_slow_clients(2) as (c, link):
+        fill_on_broker_1(c, "old", 8)
+        c.create("live", [[1, 2]] * 8, min_insync_replicas=2)
+        p, passed, is_open = producer(c), collections.Counter(), threading.Event()
+        send_ok(p, "live", b"first")
+
+        def block_large_transfers(n):
+            passed[threading.current_thread()] += n
+            if passed[threading.current_thread()] > 400_000:
+                is_open.wait(120)
+        link.on_bytes = block_large_transfers
+        try:
+            c.weir("replicas", "reassign", "--topics", "old", "--to", "2", "--no-wait")
+            wait_for(lambda: max(list(passed.values()), default=0) > 400_000, 30, "the copy to begin")
+            for partition in range(8):
+                send_ok(p, "live", os.urandom(20_000), partition)    # too large for a stream
+            expect("live-" not in c.weir("events", "live", "--type", "isr", "--last", "0").stdout, "the follower left an ISR")
+        finally:
+            is_open.set()
+        wait_for(lambda: count_moving(c, "old") == 0, 60, "the end of the move")
+
+
+@test
+def a_throttled_follower_does_not_poll_its_leader():
+    with start_with_slow_clients(2) as (c, link):
+        fill_on_broker_1(c, "t", 1)
+        small = []
+        link.on_bytes = lambda n: small.append(n < 200)
+        c.weir("configs", "set", "brokers/2", "follower.replication.throttled.rate=500000")
+        c.weir("configs", "set", "topics/t", "follower.replication.throttled.replicas=*")
+        c.weir("replicas", "reassign", "--topics", "t", "--to", "2")
+        expect(sum(small) < 500, f"{sum(small)} small messages for three batches")
+
+
+@test
+def a_leaders_throttle_names_the_leader_as_in_kafka():
+    with Cluster(2) as c:
+        for topic in ("throttled", "free"):
+            fill_on_broker_1(c, topic, 1)
+        c.weir("configs", "set", "brokers/1", "leader.replication.throttled.rate=1000")
+        c.weir("configs", "set", "topics/throttled", "leader.replication.throttled.replicas=0:1")
+        c.weir("replicas", "reassign", "--topics", "throttled", "--to", "2", "--no-wait")
+        c.weir("replicas", "reassign", "--topics", "free", "--to", "2")
+        expect_eq(count_moving(c, "throttled"), 1, "throttled moves after a later, equal one has ended")
+        c.weir("configs", "unset", "brokers/1", "leader.replication.throttled.rate")
+        wait_for(lambda: count_moving(c, "throttled") == 0, 30, "the end of the move")
 
 
 if __name__ == "__main__":

@@ -55,6 +55,7 @@ struct following {         /* the follower's side; owned by follow.c */
 	int64_t comparing_since_ms; /* waits for an index of the remote log; 0: does not */
 	int64_t stream_token; /* stream.h; changes with `since`; 0: it takes no stream */
 	int64_t retry_ms, rest_ms; /* rest_ms doubles with every refusal */
+	int64_t bulk_from_ms; /* it does not move to the bulk fetcher earlier */
 	struct held_response *held; /* while it waits for its log, or NULL */
 };
 

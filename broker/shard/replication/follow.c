@@ -20,18 +20,20 @@
 #include "broker/shard/replication/follow_apply.h"
 #include "broker/shard/replication/follow_priv.h"
 #include "broker/shard/base/shard.h"
+#include "common/base/mark.h"
 #include "kafka/fetch.h"
 #include "kafka/list_offsets.h"
 #include "kafka/weir_replicate.h"
 
 #define PARTITION_REST_MIN_MS 2 /* doubled before the first rest */
 #define THROTTLED_MS_MAX 500
+#define BULK_PAUSE_MS 5000 /* a replica that has caught up gets this long to join the ISR */
 #define ANSWER_BYTES_MAX ((size_t)256 << 20)
 /* Nothing of an answer for so long, beyond what a fetch may wait: the connection may have lost its
  * way, and a new one finds it.  Soon enough to be back before the leader drops us from the ISR. */
 #define ANSWER_MS 5000
 
-static struct follow *follow_of(struct shard *, int32_t broker, bool is_synced);
+static struct follow *follow_of(struct shard *, int32_t broker, bool is_synced, bool is_bulk);
 static bool find(void *arg, struct peer_addr *);
 static void on_up(void *arg);
 static void on_down(void *arg, enum err why, bool is_lost);
@@ -42,6 +44,38 @@ static enum err range_answer(struct follow *, bool is_start, struct reader *);
 static int64_t throttled_ms(const struct partition *);
 static void take_verdict(struct follow *, struct partition *, enum follow_verdict);
 static void set_timer(struct follow *);
+
+static void join_fetcher(struct partition *p, int32_t leader, bool is_synced, bool is_bulk,
+			 enum follow_state state)
+{
+	struct following *me = &p->follow;
+	struct follow *f;
+
+	follow_stop(p); /* the last partition to leave takes the fetcher along */
+	f = me->at = follow_of(p->shard, leader, is_synced, is_bulk);
+	list_push_back(&f->members, &me->node);
+	f->n_members++;
+	f->serves_isr |= partition_is_in_sync(p, p->replica.self);
+	me->state = state;
+	follow_drop_responses(p);
+	if (state == FOLLOW_BACKOFF) {
+		f->has_resting = true;
+		set_timer(f);
+		return;
+	}
+	me->is_urgent = true;
+	follow_note_change(p);
+	follow_ask_more(f);
+}
+
+/* Its lag is unknown, and a single batch can take seconds.  Where nothing would wait for it, as
+ * after a restart, it saves the second connection until a response shows that it is behind. */
+static bool starts_in_bulk(const struct partition *p, int32_t leader, bool is_synced)
+{
+	const struct follow *f = map_find(&p->shard->follows, follow_key(leader, is_synced, false));
+
+	return f && f->serves_isr && !partition_is_in_sync(p, p->replica.self);
+}
 
 /* Idempotent for the same leader and epoch. `since` is the first request that can tell the new
  * epoch: answers to earlier ones say nothing about it. */
@@ -54,20 +88,11 @@ void follow_start(struct partition *p, int32_t leader)
 	if (f && f->broker == leader && f->is_synced == is_synced &&
 	    me->epoch == p->replica.leader_epoch)
 		return;
-	follow_stop(p); /* the last partition to leave takes the fetcher along */
-	f = follow_of(p->shard, leader, is_synced);
 	me->epoch = p->replica.leader_epoch;
-	me->at = f;
-	list_push_back(&f->members, &me->node);
-	f->n_members++;
-	me->state = FOLLOW_FETCHING;
 	me->needs_range = false;
-	me->comparing_since_ms = 0;
+	me->comparing_since_ms = me->bulk_from_ms = 0;
 	me->rest_ms = PARTITION_REST_MIN_MS;
-	follow_drop_responses(p);
-	me->is_urgent = true;
-	follow_note_change(p);
-	follow_ask_more(f);
+	join_fetcher(p, leader, is_synced, starts_in_bulk(p, leader, is_synced), FOLLOW_FETCHING);
 }
 
 void follow_flushed(struct partition *p)
@@ -117,7 +142,7 @@ void follow_report_space(struct shard *s)
 		follow_ask_more(slot->value);
 }
 
-static struct follow *follow_of(struct shard *s, int32_t broker, bool is_synced)
+static struct follow *follow_of(struct shard *s, int32_t broker, bool is_synced, bool is_bulk)
 {
 	struct peer_conf conf = { .broker = broker,
 				  .area = "follow",
@@ -126,7 +151,7 @@ static struct follow *follow_of(struct shard *s, int32_t broker, bool is_synced)
 				  .find = find,
 				  .up = on_up,
 				  .down = on_down };
-	struct follow *f = map_find(&s->follows, follow_key(broker, is_synced));
+	struct follow *f = map_find(&s->follows, follow_key(broker, is_synced, is_bulk));
 
 	if (f)
 		return f;
@@ -134,6 +159,7 @@ static struct follow *follow_of(struct shard *s, int32_t broker, bool is_synced)
 	f->shard = s;
 	f->broker = broker;
 	f->is_synced = is_synced;
+	f->is_bulk = is_bulk;
 	for (int i = 0; i < ASKED_KINDS; i++) {
 		f->asked[i].follow = f;
 		f->asked[i].call.done = on_answer;
@@ -142,7 +168,7 @@ static struct follow *follow_of(struct shard *s, int32_t broker, bool is_synced)
 	list_init(&f->changes);
 	timer_init(&f->timer, on_timer, f);
 	arena_init(&f->arena, ANSWER_BYTES_MAX);
-	map_put(&s->follows, follow_key(broker, is_synced), f);
+	map_put(&s->follows, follow_key(broker, is_synced, is_bulk), f);
 	f->remote = peer_client_new(s->env, &conf, f);
 	return f;
 }
@@ -354,6 +380,31 @@ void follow_pause(struct partition *p)
 	follow_ask_more(p->follow.at);
 }
 
+/* After a response for this member. */
+static void choose_fetcher(struct partition *p, const struct fetch_response_partition *r)
+{
+	struct following *me = &p->follow;
+	struct follow *f = me->at;
+	bool is_in_sync = partition_is_in_sync(p, p->replica.self);
+	bool is_behind = !is_in_sync && p->replica.log_end < r->high_watermark;
+	int64_t now_ms;
+
+	f->serves_isr |= is_in_sync;
+	if (is_behind == f->is_bulk || r->error_code != KERR_NONE ||
+	    r->diverging_epoch.epoch != EPOCH_NONE)
+		return;
+	if (me->state != FOLLOW_FETCHING &&
+	    (me->state != FOLLOW_BACKOFF || me->retry_ms == INT64_MAX))
+		return; /* it waits for its log */
+	now_ms = env_mono_ms(f->shard->env);
+	if (f->is_bulk)
+		me->bulk_from_ms = now_ms + BULK_PAUSE_MS;
+	else if (now_ms < me->bulk_from_ms)
+		return;
+	MARK(follower_changes_fetcher);
+	join_fetcher(p, f->broker, f->is_synced, is_behind, me->state);
+}
+
 /* A session that the leader has forgotten is begun anew; any other top-level error ends the
  * connection. */
 static enum err fetch_answer(struct follow *f, uint64_t number, struct reader *r)
@@ -394,6 +445,8 @@ static enum err fetch_answer(struct follow *f, uint64_t number, struct reader *r
 				bytes += one->records.n;
 			}
 			apply_response(f, p, number, one);
+			if (p->follow.at == f)
+				choose_fetcher(p, one);
 			if (f->is_over)
 				return ERR_OK;
 		}

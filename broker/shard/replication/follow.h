@@ -10,6 +10,9 @@
  *   any failure -> RESTING (10 ms, doubling to 1 s) -> DIALLING
  *   a leader that says nothing counts as one (ANSWER_MS)
  *
+ * Replicas outside the ISR catch up in a bulk fetcher with its own connection.  On a slow link, a
+ * response of megabytes would keep the others waiting for longer than a follower may lag.
+ *
  * The leader may send small batches ahead of the fetches (stream.h).
  *
  * Divergence is found by the leader, from the epoch of our last record in each fetch; the answer

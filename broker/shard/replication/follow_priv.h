@@ -32,6 +32,8 @@ struct follow {
 	struct shard *shard;
 	int32_t broker;
 	bool is_synced; /* of partitions with flush.ack=fsync */
+	bool is_bulk;   /* of replicas that catch up */
+	bool serves_isr; /* it has had a member in an ISR */
 	bool has_streamed; /* the leader, since the last tick of contact.c */
 	struct fetch_linger linger;
 	struct peer_client *remote;
@@ -55,9 +57,9 @@ struct follow {
 };
 
 /* In shard->follows. */
-static inline uint64_t follow_key(int32_t broker, bool is_synced)
+static inline uint64_t follow_key(int32_t broker, bool is_synced, bool is_bulk)
 {
-	return ((uint64_t)broker + 1) << 1 | is_synced;
+	return (uint64_t)is_bulk << 63 | ((uint64_t)broker + 1) << 1 | is_synced;
 }
 void follow_ask_more(struct follow *); /* whatever there is to ask, unless enough is on its way */
 void follow_free(struct follow *);

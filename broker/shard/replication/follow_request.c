@@ -117,7 +117,8 @@ static void note_space_changes(struct follow *f)
 }
 
 /* Normally one fetch in flight.  A second one goes out for a partition that was just added: the
- * leader ends the long poll of the first when it reads it. */
+ * leader ends the long poll of the first when it reads it.  In a bulk fetcher, it would bring the
+ * same records again. */
 void follow_ask_more(struct follow *f)
 {
 	bool is_first_out = is_out(f, ASKED_FETCH), is_second_out = is_out(f, ASKED_SECOND_FETCH);
@@ -129,11 +130,12 @@ void follow_ask_more(struct follow *f)
 	note_space_changes(f);
 	if (!is_stored(f))
 		return; /* follow_flushed */
-	if (!has_fetching(f) && has_waiting(f))
+	if (!has_fetching(f) && (f->n_forgotten == 0 || has_waiting(f)))
 		return; /* the leader would respond at once to a session without partitions */
 	if (!is_first_out && !is_second_out)
 		send_fetch(f, ASKED_FETCH);
-	else if (is_first_out != is_second_out && f->session_id != 0 && has_urgent(f))
+	else if (is_first_out != is_second_out && f->session_id != 0 && !f->is_bulk &&
+		 has_urgent(f))
 		send_fetch(f, is_first_out ? ASKED_SECOND_FETCH : ASKED_FETCH);
 }
 

@@ -32,7 +32,7 @@ void follow_stop(struct partition *p)
 void follow_free(struct follow *f)
 {
 	if (!f->is_over) {
-		map_remove(&f->shard->follows, follow_key(f->broker, f->is_synced));
+		map_remove(&f->shard->follows, follow_key(f->broker, f->is_synced, f->is_bulk));
 		timer_clear(f->shard->env, &f->timer);
 		peer_client_free(f->remote);
 		f->is_over = true;

@@ -79,9 +79,8 @@ const struct conf_row topic_conf_rows[] = {
 	I32("index.interval.bytes", "log.index.interval.bytes", index_interval_bytes, 0, INT32_MAX,
 	    "4096", "One index entry for this many bytes of log.", "0..4096"),
 	LIST("leader.replication.throttled.replicas", NULL, text, NULL, "",
-	     "Replicas that are served no faster than the leader's "
-	     "leader.replication.throttled.rate while they are not in sync: partition:broker pairs "
-	     "or *."),
+	     "Replicas that, as leaders, serve followers outside the ISR no faster than "
+	     "leader.replication.throttled.rate: partition:broker pairs or *."),
 	I64("local.retention.bytes", "log.local.retention.bytes", local_retention_bytes, -2, MANY,
 	    "-2", "Bytes kept locally with tiered storage; -2 follows retention.bytes."),
 	I64("local.retention.ms", "log.local.retention.ms", local_retention_ms, -2, MANY, "-2",
