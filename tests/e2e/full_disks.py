@@ -296,6 +296,25 @@ def health_warns_before_a_controllers_disk_is_full():
 
 
 @test
+def commands_report_a_target_without_space():
+    def commands_report_a_target_without_space(c, disk):
+        for topic, n in (("small", 1), ("large", 40)):
+            c.create(topic, [[2]], min_insync_replicas=1)
+            produce(c, topic, data=(b"x" * 500_000 + b"\n") * n)
+
+        def plan_move(topic):
+            return c.weir("replicas", "reassign", "--topics", topic, "--to", "1", "--dry-run").stderr
+        wait_for(lambda: "broker 1 is to receive 20.0 MB" in plan_move("large"), 30, "a warning")
+        expect_eq(plan_move("small"), "", "warnings for a move that fits")
+        expect_eq(c.weir("replicas", "cancel", "large", check=False).returncode, 2, "cancel without a partition")
+        disk.fill()
+        done = c.weir("debug", "bundle", f"{disk.path}/bundle", check=False)
+        expect(done.returncode == 1 and "could not be written" in done.stderr, f"exit code {done.returncode}: {done.stderr}")
+        shutil.rmtree(f"{disk.path}/bundle")
+    with_small_disk(1, 16, commands_report_a_target_without_space, brokers=2, conf={RESERVE: 2 << 20})
+
+
+@test
 def a_full_btrfs_is_served_after_a_stop_and_after_a_kill():
     def a_full_btrfs_is_served_after_a_stop_and_after_a_kill(c, disk):
         c.create("t", [[1]], min_insync_replicas=1)

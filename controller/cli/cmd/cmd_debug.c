@@ -32,7 +32,7 @@ struct bundle {
 	struct cli *cli;
 	const char *dir;
 	struct out out;
-	int pieces, failed;
+	int pieces, failed, unwritten;
 };
 
 /* Runs it as if it had been typed with -o json, its answer into the file. */
@@ -42,6 +42,7 @@ static void add(struct bundle *b, const struct piece *p)
 	struct cli was = *b->cli, *cli = b->cli;
 	FILE *real = stdout, *file = fopen(path, "we");
 	struct stat st = { 0 };
+	bool is_written = false;
 	int code = CLI_FAILED;
 
 	b->pieces++;
@@ -59,9 +60,11 @@ static void add(struct bundle *b, const struct piece *p)
 		stdout = file;
 		code = cli_run(cli);
 		stdout = real;
-		if (fclose(file) != 0)
-			code = CLI_FAILED;
+		is_written = !ferror(file);
+		is_written &= fclose(file) == 0;
 	}
+	b->unwritten += !is_written;
+	code = is_written ? code : CLI_FAILED;
 	was.mem = cli->mem;
 	was.link = cli->link;
 	was.conf = cli->conf; /* a profile's credentials are loaded with the first connection */
@@ -183,6 +186,11 @@ static int cmd_debug_bundle(struct cli *cli)
 	out_begin(&b.out, cli, "BundleList", columns, ARRAY_LEN(columns));
 	add_all(&b);
 	out_end(&b.out);
+	if (b.unwritten > 0)
+		return cli_fail(cli, CLI_FAILED,
+				"%d of %d files could not be written to %s; name a directory on a "
+				"disk with free space",
+				b.unwritten, b.pieces, b.dir);
 	if (out_is_for_people(cli))
 		printf("next: tar czf %s.tar.gz %s\n", b.dir, b.dir);
 	return b.failed == 0 ? CLI_OK : b.failed < b.pieces ? CLI_PARTLY : CLI_UNREACHABLE;

@@ -12,6 +12,7 @@
 #include "controller/cli/model/placement/move_dirs.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/model/placement/plan_by_load.h"
+#include "controller/cli/model/placement/plan_space.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/visibility.h"
 
@@ -478,6 +479,8 @@ static int carry_out(struct cli *cli, const struct view *v, struct plan *plan, b
 	plan_sort(plan);
 	if (plan->n == 0)
 		return nothing_to_do(cli, "nothing to move: the replicas are already in place");
+	if (!cancel && !cli_flag(cli, "saved"))
+		plan_warn_of_space(cli, v, plan);
 	if (cli_switch(cli, "dry-run"))
 		return try_out(cli, plan, cancel);
 	if ((code = move_submit(cli, plan, cancel, &results)))

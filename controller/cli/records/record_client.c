@@ -212,7 +212,7 @@ const char *record_client_find_write_hint(rd_kafka_resp_err_t e)
 		       "smaller batches with --property batch.size=BYTES";
 	if (e == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT)
 		return "no acknowledgement within --timeout; check the partition's leader and ISR "
-		       "with weir topics describe";
+		       "with weir topics describe, and for full disks with weir cluster health";
 	if (e == RD_KAFKA_RESP_ERR_INVALID_RECORD)
 		return "a record of its batch was rejected; a compacted topic needs keys";
 	if (e == RD_KAFKA_RESP_ERR_INVALID_TIMESTAMP)

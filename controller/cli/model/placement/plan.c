@@ -204,6 +204,13 @@ void plan_sort(struct plan *p)
 		qsort(p->v, (size_t)p->n, sizeof(*p->v), by_partition);
 }
 
+const struct plan_item *plan_find_sorted(const struct plan *p, struct str topic, int32_t partition)
+{
+	struct plan_item key = { .topic = topic, .partition = partition };
+
+	return p->n ? bsearch(&key, p->v, (size_t)p->n, sizeof(*p->v), by_partition) : NULL;
+}
+
 bool plan_has(const struct plan *p, struct str topic, int32_t partition)
 {
 	for (int i = 0; i < p->n; i++)

@@ -31,6 +31,7 @@ void plan_add(struct cli *, struct plan *, struct str topic, int32_t partition,
 /* Puts beside the item what is now. */
 void plan_compare(struct plan_item *, const struct image_partition *now);
 void plan_sort(struct plan *);
+const struct plan_item *plan_find_sorted(const struct plan *, struct str topic, int32_t partition);
 must_check bool plan_has(const struct plan *, struct str topic, int32_t partition);
 
 /* Onto the listed brokers: what lies there already stays.  False: fewer brokers than replicas. */

@@ -1,0 +1,96 @@
+/* plan_space.c - see plan_space.h. */
+#include "controller/cli/model/placement/plan_space.h"
+
+#include <stdio.h>
+
+#include "common/meta/health/evidence.h"
+#include "controller/cli/base/out.h"
+#include "controller/cli/model/broker_dirs.h"
+
+/* -1: the item adds no replica, or the partition has no leader. */
+static int32_t find_source(const struct image *im, const struct plan_item *item)
+{
+	const struct image_topic *t = image_topic_named(im, item->topic);
+	const struct image_partition *p = t ? image_partition(t, item->partition) : NULL;
+
+	return p && !item->is_under_way && image_ids_without(&item->replicas, &item->old).n > 0
+		       ? p->leader
+		       : -1;
+}
+
+static void read_sizes(struct cli *cli, const struct image *im, const struct image_broker *source,
+		       const struct plan *plan, int64_t *sizes)
+{
+	struct describe_log_dirs_response dirs;
+
+	if (broker_dirs_ask(cli, source, &dirs))
+		return;
+	for (int32_t d = 0; d < dirs.n_results; d++)
+		for (int32_t i = 0; i < dirs.results[d].n_topics; i++) {
+			const struct describe_log_dirs_response_topic *t =
+				&dirs.results[d].topics[i];
+
+			for (int32_t k = 0; k < t->n_partitions; k++) {
+				const struct plan_item *item = plan_find_sorted(
+					plan, t->name, t->partitions[k].partition_index);
+
+				if (item && !t->partitions[k].is_future_key &&
+				    find_source(im, item) == source->id)
+					sizes[item - plan->v] = t->partitions[k].partition_size;
+			}
+		}
+}
+
+/* Above the reserves of its log directories; -1: unknown. */
+static int64_t sum_free_bytes(const struct view *v, int32_t broker)
+{
+	const Weir__BrokerState *s = evidence_find_report(v->controller, broker);
+	int64_t sum = 0;
+
+	if (!s || !s->condition)
+		return -1;
+	for (size_t i = 0; i < s->condition->n_dirs; i++) {
+		const Weir__LogDirCondition *d = s->condition->dirs[i];
+
+		if (d->is_offline)
+			continue;
+		if (!d->has_free_bytes)
+			return -1;
+		sum += i64_min(i64_max(d->free_bytes - d->free_bytes_min, 0), INT64_MAX - sum);
+	}
+	return sum;
+}
+
+static void check_target(struct cli *cli, const struct view *v, int32_t broker,
+			 const struct plan *plan, const int64_t *sizes)
+{
+	int64_t free_bytes = sum_free_bytes(v, broker), bytes = 0;
+
+	for (int i = 0; i < plan->n; i++)
+		if (image_ids_has(&plan->v[i].replicas, broker) &&
+		    !image_ids_has(&plan->v[i].old, broker))
+			bytes += sizes[i];
+	if (free_bytes >= 0 && bytes > free_bytes)
+		fprintf(stderr,
+			"warning: broker %d is to receive %s, but has space for %s. A full disk "
+			"also "
+			"stops the writes to its other partitions; to undo a move: weir replicas "
+			"cancel\n",
+			broker, text_of_bytes(cli, bytes), text_of_bytes(cli, free_bytes));
+}
+
+void plan_warn_of_space(struct cli *cli, const struct view *v, const struct plan *plan)
+{
+	const struct image *im = v->image;
+	int64_t *sizes = mem_alloc((size_t)(plan->n + 1) * sizeof(*sizes));
+
+	for (int32_t b = 0; b < im->n_brokers; b++)
+		for (int i = 0; i < plan->n; i++)
+			if (find_source(im, &plan->v[i]) == im->brokers[b]->id) {
+				read_sizes(cli, im, im->brokers[b], plan, sizes);
+				break;
+			}
+	for (int32_t b = 0; b < im->n_brokers; b++)
+		check_target(cli, v, im->brokers[b]->id, plan, sizes);
+	mem_free(sizes);
+}
