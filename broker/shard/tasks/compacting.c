@@ -262,7 +262,7 @@ static bool is_backing_off(const struct partition *p, int64_t now_ms)
 
 	return n->next_ms > now_ms &&
 	       (n->err != ERR_NOSPACE ||
-		compacting_get_spare_bytes(p) <= 2 * n->spare_bytes + COMPACT_SPARE_BYTES_MIN);
+		(compacting_get_spare_bytes(p) - COMPACT_SPARE_BYTES_MIN) / 2 <= n->spare_bytes);
 }
 
 static bool is_idle(const struct partition *p, int64_t now_ms)

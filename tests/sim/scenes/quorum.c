@@ -54,6 +54,8 @@ static void a_vote_that_was_given_is_no_reason_to_refuse_it(struct stage *s)
 	hold(s, METADATA, old, X);
 	begin_give_vote(s, X, gains);
 	wait_held(s, METADATA);
+	pass_ms(s, 100); /* the first held message may be older than the change */
+	expect(s, has_vote(s, gains), "the change is committed");
 	kill_node(s, old);
 	lose_held(s);
 	then_done(s);
