@@ -114,6 +114,13 @@ enum err boot_check(struct boot *p, struct env *const *env, int n_envs, char *wh
 	return boot_authn_open(p, why, cap);
 }
 
+static void on_space_change(struct shard *s)
+{
+	follow_report_space(s);
+	if (s == s->broker->shards[0])
+		compacting_note_space(s->broker->compacting);
+}
+
 enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *why, size_t cap)
 {
 	struct broker *b = &p->broker;
@@ -146,7 +153,7 @@ enum err boot_start(struct boot *p, struct env *const *env, int n_envs, char *wh
 	p->link = ctllink_new(b->shards[0], p->watchdog);
 	b->ctl->on_envelope = envelope_handle;
 	p->checkpoints = checkpoints_new(b);
-	p->space = space_new(b, follow_report_space);
+	p->space = space_new(b, on_space_change);
 	b->trash = trash_new(b);
 	b->disk_forecast = disk_forecast_new(b);
 	b->compacting = compacting_new(b);

@@ -7,6 +7,7 @@
 # 102: the follower's disk is full; it shall store these records all the same (broker/shard/dirs/space.h).
 # 103: below this offset tombstones may have been removed (broker/core/partition/divergence.h).
 # 104: the leader may stream records to this follower (broker/shard/replication/stream.h); 0: it may not.
+# 105: the follower only wants to know whether it is behind (broker/shard/replication/follow.h).
 api 1 Fetch versions 4-18 flexible 12+
 request {
 	cluster_id str? 12+ = null tag 0
@@ -36,6 +37,7 @@ request {
 			producers_from i64 12+ = -1 tag 100
 			is_full bool 12+ tag 102
 			stream_token i64 12+ tag 104
+			is_probe bool 12+ tag 105
 		}
 	}
 	forgotten_topics_data [] forgotten_topic 7+ {

@@ -206,9 +206,13 @@ def leadership_avoids_a_full_replica_in_the_isr():
         c.wait_isr("t", [1, 2, 3], 1)
         c.weir("leaders", "move", "--from", "3")
         expect_eq(c.partition("t", 1)["replicas"][0], 2, "the preferred leader after a move")
+        c.wait_isr("new", [1, 2, 3])
+        c.weir("leaders", "move", "--from", "2")
+        expect_eq(c.partition("new")["leader"], 3, "the successor of a leader that was not preferred")
+        c.create("last", [[1, 2, 3]])
         give_space(c, 1)
         wait_for(lambda: c.weir("leaders", "balance", check=False).returncode == 0, 30, "a balancing")
-        expect_eq(c.partition("new")["leader"], 1, "the leader with space again")
+        expect_eq(c.partition("last")["leader"], 1, "the leader with space again")
 
 
 @test
@@ -269,7 +273,7 @@ def commits_go_on_after_they_have_written_more_than_the_reserve():
         finally:
             group.close()
     with_small_disk(1, 32, commits_go_on_after_they_have_written_more_than_the_reserve, brokers=1,
-                    conf={RESERVE: 8 << 20, "log.cleaner.backoff.ms": 200, **SMALL_INTERNAL_TOPICS})
+                    conf={RESERVE: 8 << 20, "log.cleaner.backoff.ms": 600_000, **SMALL_INTERNAL_TOPICS})
 
 
 @test

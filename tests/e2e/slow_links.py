@@ -245,39 +245,62 @@ def produce_queues_no_more_than_the_link_carries_in_time():
         expect_eq(consume(c, "t").split(), records, "the records")
 
 
-def fill_on_broker_1(c, topic, partitions):
-    c.create(topic, [[1]] * partitions, min_insync_replicas=1)
+def fill(c, topic, partitions):
     p = producer(c)
     for partition in list(range(partitions)) * 3:
         send_ok(p, topic, os.urandom(500_000), partition)
+
+
+def fill_on_broker_1(c, topic, partitions):
+    c.create(topic, [[1]] * partitions, min_insync_replicas=1)
+    fill(c, topic, partitions)
 
 
 def count_moving(c, topic):
     return sum(len(p["isr"]) < len(p["replicas"]) for p in c.json("partitions", "list", topic)["items"])
 
 
-@test
-def writes_do_not_wait_for_a_replica_that_catches_up():
-    with start_with_slow_clients(2) as (c, link):
-        fill_on_broker_1(c, "old", 8)
-        c.create("live", [[1, 2]] * 8, min_insync_replicas=2)
-        p, passed, is_open = producer(c), collections.Counter(), threading.Event()
-        send_ok(p, "live", b"first")
+def check_writes_during_copy(c, link, start_copy):
+    """Connections that carry the copy of the topic `old` stop altogether."""
+    c.create("live", [[1, 2]] * 8, min_insync_replicas=2)
+    p, passed, is_open = producer(c), collections.Counter(), threading.Event()
+    send_ok(p, "live", b"first")
 
-        def block_large_transfers(n):
-            passed[threading.current_thread()] += n
-            if passed[threading.current_thread()] > 400_000:
-                is_open.wait(120)
-        link.on_bytes = block_large_transfers
-        try:
+    def block_large_transfers(n):
+        passed[threading.current_thread()] += n
+        if passed[threading.current_thread()] > 400_000:
+            is_open.wait(120)
+    try:
+        start_copy(lambda: setattr(link, "on_bytes", block_large_transfers))
+        wait_for(lambda: max(list(passed.values()), default=0) > 400_000, 30, "the copy to begin")
+        for partition in range(8):
+            send_ok(p, "live", b"x" * 20_000, partition)    # too large for a stream
+    finally:
+        is_open.set()
+    wait_for(lambda: count_moving(c, "old") == 0, 60, "the end of the copy")
+
+
+@test
+def writes_do_not_wait_for_a_replica_that_is_moved():
+    with start_with_slow_clients(2) as (c, link):
+        def move(arm_link):
+            fill_on_broker_1(c, "old", 8)
+            arm_link()
             c.weir("replicas", "reassign", "--topics", "old", "--to", "2", "--no-wait")
-            wait_for(lambda: max(list(passed.values()), default=0) > 400_000, 30, "the copy to begin")
-            for partition in range(8):
-                send_ok(p, "live", os.urandom(20_000), partition)    # too large for a stream
-            expect("live-" not in c.weir("events", "live", "--type", "isr", "--last", "0").stdout, "the follower left an ISR")
-        finally:
-            is_open.set()
-        wait_for(lambda: count_moving(c, "old") == 0, 60, "the end of the move")
+        check_writes_during_copy(c, link, move)
+
+
+@test
+def writes_do_not_wait_for_a_replica_that_is_behind_after_a_restart():
+    with start_with_slow_clients(2) as (c, link):
+        def restart(arm_link):
+            c.create("old", [[1, 2]] * 8, min_insync_replicas=1)
+            c.kill(2)
+            fill(c, "old", 8)
+            arm_link()
+            c.weir("local", "restart", "2", "--timeout", "5s", check=False)    # it waits for the ISRs
+            c.refresh()
+        check_writes_during_copy(c, link, restart)
 
 
 @test

@@ -134,6 +134,7 @@ static void add_op(struct req *q, struct read_call *c, struct fetch_slot *s)
 				   .producers_from = s->ask.producers_from,
 				   .stream_token = s->ask.stream_token,
 				   .is_full = s->ask.is_full,
+				   .is_probe = s->ask.is_probe,
 				   .wants_news = s->member && w->plan.replica >= 0,
 				   .told_high_watermark =
 					   s->member ? s->member->sent_high_watermark : -1,
@@ -580,13 +581,14 @@ static bool is_due(const struct fetch_plan *plan, const struct fetch_slot *s)
 
 	if (op)
 		/* A follower told to truncate looks at nothing else: its marks come again. */
-		news = (struct fetch_news){
-			.has_records = op->data.n > 0,
-			.must_tell = op->producers || op->preferred_replica >= 0,
-			.is_error = op->error != KERR_NONE || op->diverging.epoch != EPOCH_NONE,
-			.high_watermark = op->high_watermark,
-			.log_start = op->log_start
-		};
+		news = (struct fetch_news){ .has_records = op->data.n > 0,
+					    .must_tell = op->producers ||
+							 op->preferred_replica >= 0 ||
+							 (op->is_probe && op->has_more),
+					    .is_error = op->error != KERR_NONE ||
+							op->diverging.epoch != EPOCH_NONE,
+					    .high_watermark = op->high_watermark,
+					    .log_start = op->log_start };
 	news.must_tell |= news.is_error;
 	if (!s->member)
 		return true;

@@ -112,6 +112,7 @@ static struct fetch_ask ask_of(const struct req *q, const struct fetch_request_t
 		.producers_from = p->producers_from,
 		.stream_token = p->stream_token,
 		.is_full = p->is_full,
+		.is_probe = p->is_probe,
 	};
 }
 

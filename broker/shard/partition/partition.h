@@ -49,6 +49,7 @@ struct following {         /* the follower's side; owned by follow.c */
 	bool in_session;    /* the leader's session knows the partition */
 	bool is_urgent;     /* tell it now, even past a long poll in flight */
 	bool told_full;     /* its last request said that the disk is full */
+	bool is_probing;    /* follow.h */
 	bool needs_range;   /* out of the leader's range: its log end and start are asked next */
 	int32_t epoch;      /* leader epoch that we follow in */
 	uint64_t since;     /* number of the first request that told our leader epoch */

@@ -55,7 +55,6 @@ static void join_fetcher(struct partition *p, int32_t leader, bool is_synced, bo
 	f = me->at = follow_of(p->shard, leader, is_synced, is_bulk);
 	list_push_back(&f->members, &me->node);
 	f->n_members++;
-	f->serves_isr |= partition_is_in_sync(p, p->replica.self);
 	me->state = state;
 	follow_drop_responses(p);
 	if (state == FOLLOW_BACKOFF) {
@@ -66,15 +65,6 @@ static void join_fetcher(struct partition *p, int32_t leader, bool is_synced, bo
 	me->is_urgent = true;
 	follow_note_change(p);
 	follow_ask_more(f);
-}
-
-/* Its lag is unknown, and a single batch can take seconds.  Where nothing would wait for it, as
- * after a restart, it saves the second connection until a response shows that it is behind. */
-static bool starts_in_bulk(const struct partition *p, int32_t leader, bool is_synced)
-{
-	const struct follow *f = map_find(&p->shard->follows, follow_key(leader, is_synced, false));
-
-	return f && f->serves_isr && !partition_is_in_sync(p, p->replica.self);
 }
 
 /* Idempotent for the same leader and epoch. `since` is the first request that can tell the new
@@ -90,9 +80,10 @@ void follow_start(struct partition *p, int32_t leader)
 		return;
 	me->epoch = p->replica.leader_epoch;
 	me->needs_range = false;
+	me->is_probing = !partition_is_in_sync(p, p->replica.self);
 	me->comparing_since_ms = me->bulk_from_ms = 0;
 	me->rest_ms = PARTITION_REST_MIN_MS;
-	join_fetcher(p, leader, is_synced, starts_in_bulk(p, leader, is_synced), FOLLOW_FETCHING);
+	join_fetcher(p, leader, is_synced, false, FOLLOW_FETCHING);
 }
 
 void follow_flushed(struct partition *p)
@@ -385,17 +376,18 @@ static void choose_fetcher(struct partition *p, const struct fetch_response_part
 {
 	struct following *me = &p->follow;
 	struct follow *f = me->at;
-	bool is_in_sync = partition_is_in_sync(p, p->replica.self);
-	bool is_behind = !is_in_sync && p->replica.log_end < r->high_watermark;
+	bool is_behind =
+		p->replica.log_end < r->high_watermark && !partition_is_in_sync(p, p->replica.self);
 	int64_t now_ms;
 
-	f->serves_isr |= is_in_sync;
-	if (is_behind == f->is_bulk || r->error_code != KERR_NONE ||
-	    r->diverging_epoch.epoch != EPOCH_NONE)
+	if (r->error_code != KERR_NONE || r->diverging_epoch.epoch != EPOCH_NONE)
 		return;
 	if (me->state != FOLLOW_FETCHING &&
 	    (me->state != FOLLOW_BACKOFF || me->retry_ms == INT64_MAX))
 		return; /* it waits for its log */
+	me->is_probing = false;
+	if (is_behind == f->is_bulk)
+		return;
 	now_ms = env_mono_ms(f->shard->env);
 	if (f->is_bulk)
 		me->bulk_from_ms = now_ms + BULK_PAUSE_MS;

@@ -11,7 +11,9 @@
  *   a leader that says nothing counts as one (ANSWER_MS)
  *
  * Replicas outside the ISR catch up in a bulk fetcher with its own connection.  On a slow link, a
- * response of megabytes would keep the others waiting for longer than a follower may lag.
+ * response of megabytes would keep the others waiting for longer than a follower may lag.  Their
+ * first fetch is a probe without records, which tells whether they are behind.  Leaders of 0.3.0
+ * ignore that flag.
  *
  * The leader may send small batches ahead of the fetches (stream.h).
  *

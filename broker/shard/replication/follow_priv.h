@@ -33,7 +33,6 @@ struct follow {
 	int32_t broker;
 	bool is_synced; /* of partitions with flush.ack=fsync */
 	bool is_bulk;   /* of replicas that catch up */
-	bool serves_isr; /* it has had a member in an ISR */
 	bool has_streamed; /* the leader, since the last tick of contact.c */
 	struct fetch_linger linger;
 	struct peer_client *remote;

@@ -146,7 +146,7 @@ static void read_all(struct read_call *c, bool only_woken)
 		/* Java retries at once, so an error of the store waits for the fetch's timeout. */
 		is_urgent |= (op->error != KERR_NONE && !op->is_remote) ||
 			     op->diverging.epoch != EPOCH_NONE || op->producers ||
-			     op->preferred_replica >= 0;
+			     op->preferred_replica >= 0 || (op->is_probe && op->has_more);
 		has_cold |= op->is_cold;
 		c->last_cold = op->is_cold ? op : c->last_cold;
 		if (!op->has_more || op->is_cold)
@@ -295,7 +295,7 @@ static void read_records(struct read_call *c, struct read_op *op, struct partiti
 	enum err e = ERR_OK;
 
 	op->has_more = op->has_rest = op->offset < bound;
-	if (op->is_full && replica_withholds(r, c->replica))
+	if (op->is_probe || (op->is_full && replica_withholds(r, c->replica)))
 		return;
 	if (!op->has_more || (max <= 0 && !min_one) || is_throttled(c, op, p, &max))
 		return;

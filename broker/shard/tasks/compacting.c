@@ -20,7 +20,8 @@
 #include "common/meta/topic_names.h"
 
 #define WORKERS_MAX 64
-#define COMMIT_WAIT_MS 5000               /* then a request compacts only the committed segments */
+#define COMMIT_WAIT_MS 5000 /* then a request compacts only the committed segments */
+#define FULL_BACKOFF_MS 500 /* commits must not use up the reserve between two looks */
 #define RESERVE_SEGMENT_BYTES (128 << 10) /* of an internal topic on a full disk */
 #define WANTED_AGAIN_MS 20                /* its last segment is on the way to the device */
 
@@ -107,12 +108,29 @@ void compacting_stop(struct compacting *c)
 
 /* ---- shard 0: who works, and on what --------------------------------------------------------- */
 
+static bool has_full_dir(const struct broker *b)
+{
+	for (int i = 0; i < b->dirs->n; i++)
+		if (dirs_is_full(b->dirs, i))
+			return true;
+	return false;
+}
+
 static void on_timer(void *arg)
 {
 	struct compacting *c = arg;
+	int64_t backoff_ms = c->broker->shards[0]->dynamic.cleaner_backoff_ms;
 
-	rest(c, i64_max(c->broker->shards[0]->dynamic.cleaner_backoff_ms, WANTED_AGAIN_MS));
+	if (has_full_dir(c->broker))
+		backoff_ms = i64_min(backoff_ms, FULL_BACKOFF_MS);
+	rest(c, i64_max(backoff_ms, WANTED_AGAIN_MS));
 	begin(c);
+}
+
+void compacting_note_space(struct compacting *c)
+{
+	if (c->timer.set)
+		on_timer(c);
 }
 
 static bool is_hung(const struct worker *w)

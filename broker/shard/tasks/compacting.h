@@ -40,6 +40,7 @@ struct compacting *compacting_new(struct broker *);
 void compacting_free(struct compacting *);
 void compacting_start(struct compacting *);
 void compacting_stop(struct compacting *);
+void compacting_note_space(struct compacting *); /* on shard 0: a disk became full or has space */
 /* At once, whatever is dirty; its last segment is closed for it.  On the partition's shard. */
 void compacting_want(struct partition *);
 void compacting_note_truncation(struct partition *, int64_t offset);

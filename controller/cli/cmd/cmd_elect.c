@@ -352,8 +352,9 @@ int cmd_leaders_move(struct cli *cli)
 	}
 	plan_demote(cli, v.image, id, &plan);
 	if (plan.n == 0 && out_is_for_people(cli))
-		printf("broker %d is not the preferred leader of any partition that another "
-		       "in-sync replica could lead\n",
+		printf("broker %d is neither the leader nor the preferred leader of any partition "
+		       "that "
+		       "another in-sync replica could lead\n",
 		       id);
 	else if (plan.n == 0 || cli_switch(cli, "dry-run"))
 		move_print_plan(cli, &plan);

@@ -172,17 +172,23 @@ static int32_t *firsts_of(const struct table *t)
 	return n;
 }
 
+static bool can_take_over(const struct image *im, const struct image_partition *p, int32_t replica,
+			  int32_t from)
+{
+	return replica != from && image_ids_has(&p->isr, replica) &&
+	       !demotion_find_obstacle(im, p, replica);
+}
+
 /* The position of the in-sync replica that can lead and is preferred least often; 0: none. */
 static int32_t successor(const struct table *t, const struct image_partition *now,
-			 const struct image_ids *r, int32_t *firsts)
+			 const struct image_ids *r, int32_t from, int32_t *firsts)
 {
 	int32_t best = 0, *of_best = NULL;
 
 	for (int32_t k = 1; k < r->n; k++)
 		for (int32_t b = 0; b < t->image->n_brokers; b++)
 			if (t->image->brokers[b]->id == r->v[k] &&
-			    image_ids_has(&now->isr, r->v[k]) &&
-			    !demotion_find_obstacle(t->image, now, r->v[k]) &&
+			    can_take_over(t->image, now, r->v[k], from) &&
 			    (of_best == NULL || firsts[b] < *of_best)) {
 				best = k;
 				of_best = &firsts[b];
@@ -202,12 +208,15 @@ void plan_demote(struct cli *cli, const struct image *im, int32_t broker, struct
 			const struct image_partition *now =
 				image_partition(image_topic_at(im, i), p);
 			struct image_ids *r = &t.rows[row].replicas;
-			int32_t to = r->v[0] == broker ? successor(&t, now, r, firsts) : 0;
+			int32_t first = r->v[0], to = 0;
 
-			if (to == 0)
+			if (first != broker && now->leader != broker)
+				continue;
+			if (!can_take_over(im, now, first, broker) &&
+			    (to = successor(&t, now, r, broker, firsts)) == 0)
 				continue;
 			r->v[0] = r->v[to];
-			r->v[to] = broker;
+			r->v[to] = first;
 			plan_add(cli, out, image_topic_at(im, i)->name, p, now, r);
 		}
 }
