@@ -25,6 +25,7 @@
 #define NEAR_MS 50 /* the configured election timeout has room for such round trips */
 #define ROUND_TRIP_MAX_MS 1000
 #define ROUND_TRIPS 3         /* TCP needs up to so many to repair a loss */
+#define CHECKS_PER_TIMEOUT 5  /* for partial messages */
 #define WAYS_MAX 8            /* one dialled, one accepted, and what is left of dead ones */
 #define OUTPUT_MAX (24 << 20) /* waiting on one connection; raft says again what is dropped */
 
@@ -665,4 +666,41 @@ static bool fill_payload(struct quorum *q, const struct raft_msg *msg, Weir__Raf
 	m->d = (int64_t)n;
 	m->flag = is_last;
 	return true;
+}
+
+/* Updates *heard_us, so that the response takes the same connection.  If the peer switched to the
+ * other one, its later messages would overtake this one and be rejected. */
+static bool note_partial_message(const struct quorum *q, const struct rpc *rpc,
+				 const struct hello *sender, int64_t *heard_us)
+{
+	int64_t partial_us = rpc_get_partial_us(rpc);
+
+	if (partial_us <= q->partial_checked_us || quorum_is_foreign(q, sender))
+		return false;
+	*heard_us = partial_us;
+	return true;
+}
+
+/* An append or a snapshot chunk of 1 MiB takes longer than the default election timeout below
+ * 17 Mbit/s.  Connections report only complete messages, so they are polled. */
+void quorum_check_partial_messages(void *quorum)
+{
+	struct quorum *q = quorum;
+	int32_t senders[RAFT_PEERS_MAX], n = 0;
+
+	LIST_FOR (p, &q->peers, struct peer, in_quorum)
+		if (n < RAFT_PEERS_MAX && p->has_hello &&
+		    note_partial_message(q, p->rpc, &p->hello, &p->heard_us))
+			senders[n++] = p->hello.self.who.id;
+	LIST_FOR (v, &q->visitors, struct visitor, in_quorum)
+		if (n < RAFT_PEERS_MAX && note_partial_message(q, v->rpc, &v->hello, &v->heard_us))
+			senders[n++] = v->hello.self.who.id;
+	q->partial_checked_us = env_mono_us(q->env);
+	timer_after_ms(q->env, &q->partial_check,
+		       i64_max(1, q->o->election_ms / CHECKS_PER_TIMEOUT));
+	for (int32_t i = 0; i < n; i++) {
+		struct raft_event ev = { .kind = RAFT_EV_PARTIAL_MESSAGE, .peer = senders[i] };
+
+		(void)quorum_step(q, &ev);
+	}
 }

@@ -137,7 +137,6 @@ void quorum_say_hello(struct quorum *);  /* to all, again */
 const struct hello *quorum_heard(const struct quorum *, int32_t id);     /* NULL: not here */
 const struct hello *quorum_at(const struct quorum *, const struct peer_addr *);  /* who is there */
 bool quorum_is_self(const struct quorum *, const struct peer_addr *);
-/* quorum_partial.c */
 void quorum_check_partial_messages(void *quorum); /* sets partial_check again */
 /* quorum_findings.c */
 /* A member of another cluster: its log is not ours, whatever its terms and offsets are. */

@@ -265,6 +265,13 @@ static void draw_demotion(struct prng *p, struct ctl_cmd *c)
 	c->demote.reason = NULL;
 }
 
+static void draw_full_dirs(struct prng *p, struct ctl_cmd *c)
+{
+	c->full.broker = (int32_t)prng_below(p, 5);
+	c->full.dirs = (uint32_t)prng_below(p, 4);
+	c->full.reason = NULL;
+}
+
 static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 {
 	struct ctl_cmd c = { .kind = (enum ctl_kind)prng_below(p, CTL_ELECT_LEADERLESS + 1) };
@@ -328,11 +335,7 @@ static void hostile(struct ctlworld *w, struct prng *p, struct arena *a)
 	case CTL_ALTER_BALANCER:
 	case CTL_BALANCE: hostile_balancer(w, p, a, &c); break;
 	case CTL_DEMOTE_DIRS: draw_demotion(p, &c); break;
-	case CTL_MARK_FULL_DIRS:
-		c.full.broker = (int32_t)prng_below(p, 5);
-		c.full.dirs = (uint32_t)prng_below(p, 4);
-		c.full.reason = NULL;
-		break;
+	case CTL_MARK_FULL_DIRS: draw_full_dirs(p, &c); break;
 	case CTL_RELIEVE_DEMOTED:
 	case CTL_ACTIVATE:
 	case CTL_REBALANCE:
