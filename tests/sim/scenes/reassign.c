@@ -36,9 +36,15 @@ static void slows_only_who_catches_up(struct stage *s, const char *side)
 	acked(s, "M1", ALL);
 	throttle(s, side, "1");
 	hold(s, ANSWERS, X, W);
-	hold(s, QUESTIONS, W, X); /* until X knows of W: the held response must have M1 */
+	hold(s, QUESTIONS, W, X); /* until X knows of W */
 	reassign(s, "YZW");
 	pass_ms(s, 50);
+	let_go_of(s, QUESTIONS);
+	wait_held(s, ANSWERS); /* to the probe; the next held response must have M1 */
+	hold(s, QUESTIONS, W, X);
+	let_go_of(s, ANSWERS);
+	wait_held(s, QUESTIONS);
+	hold(s, ANSWERS, X, W);
 	let_go_of(s, QUESTIONS);
 	wait_held(s, ANSWERS);
 	acked(s, "M2", ALL);
