@@ -554,5 +554,5 @@ void swarm_run(const struct swarm *s, const struct schedule *faults, struct clus
 	come_to_rest(s, c);
 	check_end(c);
 	if (s->is_tiered)
-		check_await_cleanup(c, s->liveness_us);
+		check_await_cleanup(c, s->liveness_us, s->every_us[FAULT_WRONG_CLOCK] > 0);
 }

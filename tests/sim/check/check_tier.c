@@ -244,13 +244,30 @@ static void advance_clocks(struct cluster *c)
 	c->world->wall_base_ms += LEAP_MS;
 }
 
-void check_await_cleanup(struct cluster *c, int64_t for_us)
+/* Without a majority of clocks the controller takes the later time, which may be far ahead. */
+static void advance_clocks_to_last_due(struct cluster *c)
+{
+	int64_t now_ms = c->world->wall_base_ms + c->world->now_us / 1000, last_ms = now_ms;
+
+	for (int32_t i = 0; i < meta_rows_n(c->decided->remote_logs); i++) {
+		const struct remote_log *r = meta_rows_at(c->decided->remote_logs, i);
+
+		if (r->n_garbage > 0)
+			last_ms = i64_max(last_ms,
+					  remote_log_get_garbage(r, r->n_garbage - 1).due_ms);
+	}
+	c->world->wall_base_ms += last_ms - now_ms;
+}
+
+void check_await_cleanup(struct cluster *c, int64_t for_us, bool had_wrong_clocks)
 {
 	const struct remote_log *r;
 
 	advance_clocks(c);
 	await_partitions(c, find_cleanup, for_us);
 	advance_clocks(c); /* for the garbage that this has made */
+	if (had_wrong_clocks)
+		advance_clocks_to_last_due(c);
 	for (int64_t waited_us = 0; (r = find_garbage(c->decided)); waited_us += POLL_US) {
 		if (waited_us >= for_us)
 			rule_broken(98, "partition %d of %s topic: %d garbage, upload %llx",

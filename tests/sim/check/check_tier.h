@@ -14,7 +14,7 @@ void check_tier_decisions(struct cluster *, const struct image *before); /* whic
 void check_local_start(const struct spot *);
 void check_await_uploads(struct cluster *, int64_t for_us);
 /* Sets all clocks hours ahead, and waits until everything that has expired is deleted. */
-void check_await_cleanup(struct cluster *, int64_t for_us);
+void check_await_cleanup(struct cluster *, int64_t for_us, bool had_wrong_clocks);
 
 /* check_bucket.c: 95 to 97 */
 void check_bucket_write(void *cluster, const struct bucket_object *, struct str bytes);

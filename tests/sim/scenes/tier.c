@@ -79,7 +79,7 @@ static void close_tiered(struct stage *s, int64_t start)
 {
 	(void)consumer_new(s->cluster, "last");
 	wait_replayed(s, start);
-	check_await_cleanup(s->cluster, WAIT_US);
+	check_await_cleanup(s->cluster, WAIT_US, false);
 }
 
 static void begin_outage(struct stage *s)
