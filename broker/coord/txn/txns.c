@@ -218,13 +218,35 @@ static void out_of_patience(void *arg)
 	coord_respond(a, KERR_NONE);
 }
 
+/* A leader may know a partition earlier than this broker.  markers.c would take it for deleted and
+ * write no marker, which leaves the transaction open there. */
+static bool knows_partitions(const struct coord *c, const struct txn_question *q)
+{
+	for (int32_t i = 0; i < q->n; i++) {
+		const struct image_topic *t = image_topic_named(c->p->shard->image, q->v[i].topic);
+
+		if (!t || q->v[i].number >= t->n_partitions ||
+		    (q->n == 1 && !uuid_is_zero(q->topic_id) && !uuid_eq(q->topic_id, t->id)))
+			return false;
+	}
+	return true;
+}
+
 void coord_txn_ask(struct coord *c, struct coord_request *a)
 {
 	const struct txn_question *q = a->in;
-	struct coord_txn *t = coord_txn_make(c, a->group);
-	int64_t in_line_ms = work_of(t)->written_ms + IN_LINE_MS - env_mono_ms(c->env);
+	struct coord_txn *t;
+	int64_t in_line_ms;
 
 	a->at = c;
+	if (q->is_from_leader && !knows_partitions(c, q)) {
+		((struct txn_question *)a->out)->error =
+			KERR_CONCURRENT_TRANSACTIONS; /* retriable */
+		coord_respond(a, KERR_NONE);
+		return;
+	}
+	t = coord_txn_make(c, a->group);
+	in_line_ms = work_of(t)->written_ms + IN_LINE_MS - env_mono_ms(c->env);
 	timer_init(&a->patience, out_of_patience, a);
 	timer_after_ms(c->env, &a->patience, q->is_in_line ? i64_max(in_line_ms, 0) : PATIENCE_MS);
 	list_push_back(&work_of(t)->asks, &a->node);

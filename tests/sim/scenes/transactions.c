@@ -1,5 +1,6 @@
 /* transactions.c - all of a transaction or nothing, whoever ends in the middle.  W0 writes to three
  * partitions, which X leads; who coordinates is for the controller to choose. */
+#include "tests/sim/scenes/lib/scene_admin.h"
 #include "tests/sim/scenes/lib/scene_txn.h"
 
 #define STEP_US 150 /* a transaction takes some milliseconds */
@@ -245,7 +246,37 @@ static void a_failed_init_of_a_rival_fences(struct stage *s)
 	close_txns(s);
 }
 
+/* It would take the partition for deleted, and write no marker there. */
+static void the_coordinator_does_not_know_a_new_partition(struct stage *s)
+{
+	int coordinator;
+
+	open_stage(s,
+		   &(struct staging){
+			   .min_isr = 2, .partitions = 3, .is_uncompacted = true, .lag_ms = 200 });
+	open_txns(s, &(struct writing){ .moves = true, .timeout_ms = 500 });
+	wait_txns_on(s, 3);
+	coordinator = txn_coordinator(s);
+	hold(s, METADATA, C, coordinator);
+	writer_dozes(s, W0);
+	begin_grow(s, coordinator == Y ? Z : Y);
+	keep_topic_in_use(s);
+	writer_goes_on(s, W0);
+	pass_ms(s, 600);
+	writer_dies(s, W0);
+	pass_ms(s, 800);
+	let_go(s);
+	then_done(s);
+	pass_ms(s, 3000);
+	expect_all_stable(s);
+	writer_returns(s, W0);
+	wait_txn_committed(s);
+	close_txns(s);
+}
+
 const struct scene transaction_scenes[] = {
+	{ "the_coordinator_does_not_know_a_new_partition",
+	  the_coordinator_does_not_know_a_new_partition },
 	{ "a_failed_init_of_a_rival_fences", a_failed_init_of_a_rival_fences },
 	{ "the_coordinator_has_no_room_at_every_step", the_coordinator_has_no_room_at_every_step },
 	{ "the_coordinator_dies_at_every_step", the_coordinator_dies_at_every_step },

@@ -55,6 +55,11 @@ void begin_grow(struct stage *s, int broker)
 	begin(s, broker, "shall grow", grow_now);
 }
 
+void keep_topic_in_use(struct stage *s)
+{
+	s->topic->may_go = false;
+}
+
 void begin_take_vote(struct stage *s, int broker, int who)
 {
 	struct sim_node *n = s->cluster->controllers[who - C];
