@@ -18,6 +18,7 @@
 #define RETRY_MIN_MS 2
 #define RETRY_MAX_MS 250
 #define CHUNK_BYTES (1 << 20)
+#define LARGE_BYTES (64 << 10)
 #define SILENT_US 1000000 /* several heartbeats of a leader */
 #define WATCH_MS 1000     /* how often a dialled connection is looked at */
 #define DEAF_MS 3000      /* unanswered hellos; doubled so often while nobody says one */
@@ -284,7 +285,7 @@ static void on_down(void *arg, struct rpc *rpc, enum err why)
 
 	(void)rpc;
 	p->rpc = NULL;
-	p->is_up = p->has_hello = false;
+	p->is_up = p->has_hello = p->has_sent_large = false;
 	/* It was there a moment ago, and mostly is again at once: a restart, not a failure. */
 	if (had_hello)
 		p->tries = 0;
@@ -553,6 +554,7 @@ struct way {
 	struct rpc *rpc;
 	bool is_dialled;
 	int64_t heard_us;
+	bool *has_sent_large;
 };
 
 /* One that does not read must not take all of our memory: its connection is passed over.  Whether
@@ -564,11 +566,11 @@ static int ways_to(const struct quorum *q, struct raft_voter to, struct way *v)
 	LIST_FOR (p, &q->peers, struct peer, in_quorum)
 		if (p->has_hello && p->hello.self.who.id == to.id && n < WAYS_MAX &&
 		    rpc_pending(p->rpc) <= OUTPUT_MAX && !quorum_is_foreign(q, &p->hello))
-			v[n++] = (struct way){ p->rpc, true, p->heard_us };
+			v[n++] = (struct way){ p->rpc, true, p->heard_us, &p->has_sent_large };
 	LIST_FOR (p, &q->visitors, struct visitor, in_quorum)
 		if (p->hello.self.who.id == to.id && n < WAYS_MAX &&
 		    rpc_pending(p->rpc) <= OUTPUT_MAX && !quorum_is_foreign(q, &p->hello))
-			v[n++] = (struct way){ p->rpc, false, p->heard_us };
+			v[n++] = (struct way){ p->rpc, false, p->heard_us, &p->has_sent_large };
 	return n;
 }
 
@@ -580,6 +582,10 @@ static int choose_ways(const struct quorum *q, struct way *v, int n)
 
 	for (int i = 1; i < n; i++)
 		if (v[i].heard_us > v[best].heard_us)
+			best = i;
+	/* On another way, later appends would overtake a large one and be rejected. */
+	for (int i = 0; i < n; i++)
+		if (*v[i].has_sent_large && env_mono_us(q->env) - v[i].heard_us < SILENT_US / 2)
 			best = i;
 	if (n == 0 || env_mono_us(q->env) - v[best].heard_us > SILENT_US)
 		return n;
@@ -630,9 +636,11 @@ static void send_one(struct quorum *q, const struct raft_msg *msg)
 		request.raft = response.raft = &packed.m;
 		q->traffic.n_out += n;
 		q->traffic.bytes_out += n * (int64_t)weir__raft_message__get_packed_size(&packed.m);
-		for (int i = 0; i < n; i++)
+		for (int i = 0; i < n; i++) {
+			*way[i].has_sent_large |= packed.m.payload.len > LARGE_BYTES;
 			(void)rpc_push(way[i].rpc,
 				       way[i].is_dialled ? &request.base : &response.base);
+		}
 	}
 	arena_reset(&q->scratch);
 }
