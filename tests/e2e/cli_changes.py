@@ -131,6 +131,22 @@ def a_move_that_cannot_end_is_cancelled():
 
 
 @test
+def leaders_that_cannot_move_are_named():
+    with Cluster() as c:
+        c.weir("topics", "create", "single", "--replicas", "1")
+        done = c.weir("leaders", "move", "--from", "1")
+        expect("single-0 keeps its leader: it has no other replica" in done.stderr, done.stderr)
+        c.weir("topics", "create", "t", "--replicas", "1,2", "--replicas", "1,3")
+        c.kill(3)
+        c.wait_isr("t", [1], 1)
+        for flags, code in (["--dry-run"], 0), ([], 4), ([], 1):
+            done = c.weir("leaders", "move", "--from", "1", *flags, check=False)
+            expect(done.returncode == code and "t-1 keeps its leader: no other replica is in sync" in done.stderr
+                   and "t-0" not in done.stderr, f"{done.returncode} instead of {code}: {done.stderr}")
+        expect_eq([c.partition("t", p)["leader"] for p in (0, 1)], [2, 1], "the leaders")
+
+
+@test
 def leaders_are_balanced_and_moved():
     with Cluster() as c:
         c.weir("topics", "create", "t", "--replicas", "1,2,3", "--replicas", "2,3,1", "--replicas", "1,3,2")

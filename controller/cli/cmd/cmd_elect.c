@@ -17,6 +17,7 @@
 #include <stdio.h>
 
 #define ASKED_AT_ONCE 10000
+#define KEPT_SHOWN_MAX 10
 
 enum { TYPE_PREFERRED, TYPE_UNCLEAN };
 
@@ -28,6 +29,7 @@ static int elect_these(struct cli *, const struct view *before, const struct vie
 		       const Weir__ElectLeaders *);
 static int ask(struct cli *, const Weir__ElectLeaders *, Weir__ElectResults *);
 static void add_results(struct cli *, const Weir__ElectResults *more, Weir__ElectResults *);
+static const char *standing(struct cli *, const struct image_partition *);
 static int tell_intent(struct cli *, const struct view *, const Weir__ElectLeaders *);
 static int report(struct cli *, const struct view *before, const struct view *order,
 		  const Weir__ElectResults *, int64_t took_ms);
@@ -333,6 +335,40 @@ static void warn_of_balancer(const struct image *im, int32_t id)
 		id, id);
 }
 
+/* Names the partitions that the plan leaves with the broker.  Only those with another replica are
+ * failures: nothing could be done for the others. */
+static int report_kept_leaders(struct cli *cli, const struct view *v, const struct plan *plan,
+			       int32_t id)
+{
+	int n_kept = 0, n_failed = 0;
+	struct view_walk w;
+
+	view_walk_init(&w, v, NULL, 0);
+	while (view_walk_partition(&w)) {
+		const struct image_partition *p = w.partition;
+
+		if (p->leader != id || plan_find_sorted(plan, w.topic->name, w.number))
+			continue;
+		n_failed += p->replicas.n > 1;
+		if (++n_kept <= KEPT_SHOWN_MAX)
+			fprintf(stderr, "warning: %s-%d keeps its leader: %s%s\n",
+				cli_z(cli, w.topic->name), w.number,
+				p->replicas.n == 1 ? "it has no other replica"
+				: p->isr.n == 1    ? "no other replica is in sync"
+						   : "no other in-sync replica can take over",
+				standing(cli, p));
+	}
+	if (n_kept > KEPT_SHOWN_MAX)
+		fprintf(stderr, "warning: %d more keep their leader\n", n_kept - KEPT_SHOWN_MAX);
+	if (n_failed == 0 || cli_switch(cli, "dry-run"))
+		return CLI_OK;
+	return cli_fail(
+		cli, plan->n > 0 ? CLI_PARTLY : CLI_FAILED,
+		"broker %d still leads %d of the replicated partitions; for the cause, see: "
+		"weir cluster health",
+		id, n_failed);
+}
+
 int cmd_leaders_move(struct cli *cli)
 {
 	const char *from = cli_flag(cli, "from");
@@ -353,15 +389,17 @@ int cmd_leaders_move(struct cli *cli)
 	plan_demote(cli, v.image, id, &plan);
 	if (plan.n == 0 && out_is_for_people(cli))
 		printf("broker %d is neither the leader nor the preferred leader of any partition "
-		       "that "
-		       "another in-sync replica could lead\n",
+		       "that another in-sync replica could lead\n",
 		       id);
 	else if (plan.n == 0 || cli_switch(cli, "dry-run"))
 		move_print_plan(cli, &plan);
 	else
 		code = move_leaders(cli, &v, &plan);
-	if (!code)
-		warn_of_balancer(v.image, id);
+	if (code)
+		goto out;
+	warn_of_balancer(v.image, id);
+	plan_sort(&plan);
+	code = report_kept_leaders(cli, &v, &plan, id);
 out:
 	view_fini(&v);
 	return code;

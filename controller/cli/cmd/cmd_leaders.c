@@ -196,6 +196,8 @@ const struct cmd leaders_commands[] = {
 	  .flags = { { "dry-run", 0, NULL, "only show the new leaders" } } },
 	{ "leaders move", "", 0, 0, "move leadership off a broker",
 	  "Another in-sync replica becomes the preferred replica and the leader. No data moves.\n"
+	  "Partitions that keep their leader are named. If one of them has other replicas, the\n"
+	  "exit code is 4, or 1 if nothing was moved.\n"
 	  "The balancer and new topics may give the broker other leaderships, unless it is "
 	  "drained.",
 	  "weir leaders move --from 3", .json = JSON_ELECTIONS " | " JSON_REASSIGNMENTS,
