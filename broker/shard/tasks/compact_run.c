@@ -347,8 +347,7 @@ static void note_failure(struct partition *p, const struct compaction *c)
 	n->n_failures++;
 	if (compacting_trouble(p, why, sizeof(why)))
 		log_error("compact",
-			  "the log cannot be compacted: it is unchanged, and compaction will be "
-			  "retried",
+			  "the log cannot be compacted to its end, and compaction will be retried",
 			  F_Z("partition", p->dir_name), F_Z("why", why),
 			  F_I64("again_ms", i64_min(rest_ms, AGAIN_MS_MAX)));
 }

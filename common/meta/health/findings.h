@@ -9,6 +9,7 @@
 #include "common/base/arena.h"
 #include "common/meta/health/grade.h"
 
+#define DISK_FULL_PERCENT 95 /* of space or inodes, on a broker or a controller */
 #define FINDING_TOLD_MAX 5 /* sentences for one check; further problems are only counted */
 
 enum node_check {

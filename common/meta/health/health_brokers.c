@@ -5,7 +5,6 @@
 #include <inttypes.h>
 
 /* From here on a disk is worth a look; nothing is refused before it is as good as full. */
-#define DISK_FULL_PERCENT 95
 #define DISK_FILLING_PERCENT 85
 #define SEGMENT_INODES 4 /* a log, two indexes and a producer snapshot */
 #define DISK_FULL_SOON_MS INT64_C(86400000)

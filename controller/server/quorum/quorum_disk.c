@@ -11,7 +11,7 @@
 #define PROBE_DISK 1     /* threads of its own, so that the log's rounds never queue behind it */
 #define PROBE_BYTES 4096 /* a whole page needs no read */
 #define RETRY_MS 10000
-#define FREE_PERCENT_MIN 5
+#define FREE_PERCENT_MIN (100 - DISK_FULL_PERCENT)
 
 /* The file loses its name at once, so that it appears in no backup. */
 static enum err open_probe_file(struct quorum *q)
