@@ -109,14 +109,13 @@ static bool is_too_old(const struct node *n, int32_t id, struct text *why)
 
 static void quorum_call(struct session *s, uint64_t id, const Weir__Request *q)
 {
+	const Weir__AddVoter *add = quorum_get_add_voter(q);
 	struct ctl_cmd cmd = { 0 };
 	char why[256];
 	struct text t;
 
 	text_init(&t, why, sizeof(why));
-	if (q->body_case == WEIR__REQUEST__BODY_ADD_VOTER &&
-	    quorum_hears_of(s->node->quorum, q->add_voter->id) &&
-	    is_too_old(s->node, q->add_voter->id, &t)) {
+	if (add && quorum_hears_of(s->node->quorum, add->id) && is_too_old(s->node, add->id, &t)) {
 		node_reply_error(s->rpc, id, KERR_INVALID_REQUEST, why);
 		return;
 	}
@@ -172,6 +171,9 @@ static take_request *taker_of(const Weir__Request *q)
 	case WEIR__REQUEST__BODY_READ_LOG:
 	case WEIR__REQUEST__BODY_READ_SNAPSHOT:
 	case WEIR__REQUEST__BODY_DESCRIBE_QUORUM: return rpc_describe_call;
+	case WEIR__REQUEST__BODY_CHECK_ADD_VOTER:
+	case WEIR__REQUEST__BODY_CHECK_REMOVE_VOTER:
+	case WEIR__REQUEST__BODY_CHECK_TRANSFER_LEADER:
 	case WEIR__REQUEST__BODY_ADD_VOTER:
 	case WEIR__REQUEST__BODY_REMOVE_VOTER:
 	case WEIR__REQUEST__BODY_TRANSFER_LEADER: return quorum_call;

@@ -240,6 +240,8 @@ def a_dry_run_changes_nothing():
                 args = ["new", "other"]
             if path == "brokers unregister":
                 continue    # of one that is gone: below
+            if path == "quorum add-voter":
+                continue    # needs an observer: quorum.py
             answer(c, all_of_them, path, args, "--dry-run")
             expect_eq(state(c), before, f"the metadata after {path} --dry-run")
         expect_eq(c.json("partitions", "offsets", "t"), offsets, "the log of t")

@@ -53,6 +53,37 @@ def topics(c):
 
 
 @test
+def a_dry_run_gives_the_verdict_of_the_change():
+    with Cluster(controllers=3) as c:
+        def dry_run(command, node, says, fails=False):
+            def read_roles():
+                return {i: (m["role"], m["epoch"]) for i, m in quorum(c).items()}
+            before = read_roles()
+            done = c.weir("quorum", command, str(node), "--dry-run", check=False)
+            text = done.stdout + done.stderr
+            expect((done.returncode != 0) == fails and says in text, f"{command} {node}: {done.returncode}, {text}")
+            expect_eq(read_roles(), before, f"the quorum after {command} {node}")
+
+        active = leader(c)
+        first, second = (i for i in controllers(c) if i != active)
+        caught_up(c, controllers(c))
+        dry_run("remove-voter", first, "would lose its vote")
+        dry_run("transfer-leader", first, "would take over")
+        dry_run("add-voter", first, "already a voter", fails=True)
+        dry_run("add-voter", 999, "no controller 999", fails=True)
+        c.weir("quorum", "remove-voter", str(first), "--yes")
+        caught_up(c, controllers(c))
+        dry_run("add-voter", first, "would become a voter")
+        dry_run("remove-voter", first, "no such voter", fails=True)
+        dry_run("transfer-leader", first, "no such voter", fails=True)
+        c.weir("quorum", "add-voter", str(first))
+        c.kill(second)
+        dry_run("remove-voter", first, "no majority", fails=True)
+        dry_run("transfer-leader", second, "does not respond", fails=True)
+        dry_run("remove-voter", second, "would lose its vote")
+
+
+@test
 def the_active_controller_is_killed_again_and_again():
     """Every topic that was created is there, the producer notices nothing, each kill has a new leader."""
     with Cluster(controllers=3) as c:

@@ -48,6 +48,7 @@ VERDICTS = {
     "configs set topics/seen segment.ms=86400000 --dry-run": (NO_CONTROLLER,),
     "acls test alice read topics/seen": (NO_CONTROLLER, HIDDEN),
     "quorum status": (NO_CONTROLLER, HIDDEN),
+    "quorum transfer-leader 101 --dry-run": (NO_CONTROLLER, HIDDEN),
 }
 
 

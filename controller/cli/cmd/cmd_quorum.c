@@ -182,6 +182,7 @@ static bool directory_of(struct cli *cli, struct uuid *id, ProtobufCBinaryData *
 	return true;
 }
 
+/* The body of a dry run has the same type, and shares the union's pointer. */
 static int cmd_quorum_add_voter(struct cli *cli)
 {
 	Weir__AddVoter add = WEIR__ADD_VOTER__INIT;
@@ -196,9 +197,11 @@ static int cmd_quorum_add_voter(struct cli *cli)
 	add.has_directory_id = add.directory_id.len > 0;
 	add.has_timeout_ms = true;
 	add.timeout_ms = (int32_t)cli->timeout_ms;
-	request.body_case = WEIR__REQUEST__BODY_ADD_VOTER;
+	request.body_case = cli_switch(cli, "dry-run") ? WEIR__REQUEST__BODY_CHECK_ADD_VOTER
+						       : WEIR__REQUEST__BODY_ADD_VOTER;
 	request.add_voter = &add;
-	return change(cli, &request, "add the voter", "votes now");
+	return change(cli, &request, "add the voter",
+		      cli_switch(cli, "dry-run") ? "would become a voter" : "votes now");
 }
 
 static int cmd_quorum_remove_voter(struct cli *cli)
@@ -216,9 +219,11 @@ static int cmd_quorum_remove_voter(struct cli *cli)
 	rm.has_directory_id = rm.directory_id.len > 0;
 	rm.has_timeout_ms = true;
 	rm.timeout_ms = (int32_t)cli->timeout_ms;
-	request.body_case = WEIR__REQUEST__BODY_REMOVE_VOTER;
+	request.body_case = cli_switch(cli, "dry-run") ? WEIR__REQUEST__BODY_CHECK_REMOVE_VOTER
+						       : WEIR__REQUEST__BODY_REMOVE_VOTER;
 	request.remove_voter = &rm;
-	return change(cli, &request, "remove the voter", "has no vote now");
+	return change(cli, &request, "remove the voter",
+		      cli_switch(cli, "dry-run") ? "would lose its vote" : "has no vote now");
 }
 
 static int cmd_quorum_transfer_leader(struct cli *cli)
@@ -230,9 +235,11 @@ static int cmd_quorum_transfer_leader(struct cli *cli)
 	if (code)
 		return code;
 	transfer.has_to = cli->n_args > 0;
-	request.body_case = WEIR__REQUEST__BODY_TRANSFER_LEADER;
+	request.body_case = cli_switch(cli, "dry-run") ? WEIR__REQUEST__BODY_CHECK_TRANSFER_LEADER
+						       : WEIR__REQUEST__BODY_TRANSFER_LEADER;
 	request.transfer_leader = &transfer;
-	return change(cli, &request, "transfer the leadership", "takes over");
+	return change(cli, &request, "transfer the leadership",
+		      cli_switch(cli, "dry-run") ? "would take over" : "takes over");
 }
 
 /* The leader responds when it begins a transfer, which fails if the successor has just died. */
@@ -256,20 +263,15 @@ static int change(struct cli *cli, const Weir__Request *request, const char *wha
 {
 	static const struct out_column columns[] = { { "CONTROLLER", "controller", OUT_LEFT },
 						     { "RESULT", "result", OUT_LEFT } };
-	/* A dry run asks nothing: whether a change is possible is known by raft alone, at the
-	 * moment it is asked. */
 	const char *who = cli->n_args > 0 ? cli->args[0] : "the one that is furthest";
-	bool dry = cli_switch(cli, "dry-run");
 	Weir__Response *response;
 	struct out o;
-	int code = dry ? CLI_OK : send_change(cli, request, what, &response);
+	int code = send_change(cli, request, what, &response);
 
 	if (code)
 		return code;
-	if (!dry && response->status->message) /* nothing was to be done */
+	if (response->status->message) /* nothing was to be done */
 		done = response->status->message;
-	if (dry)
-		done = arena_printf(&cli->mem, "nothing was asked; it would be: %s", what).at;
 	if (out_is_for_people(cli)) {
 		printf("controller %s %s\n", who, done);
 		return CLI_OK;

@@ -154,7 +154,7 @@ static void dispatch(struct raft *r, const struct raft_event *ev, struct raft_ef
 	case RAFT_EV_SNAPSHOT_SAVED: raft_on_saved(r, ev); break;
 	case RAFT_EV_CHUNK_STORED: raft_on_stored(r, ev, out); break;
 	case RAFT_EV_INSTALLED: raft_on_installed(r, ev, out); break;
-	case RAFT_EV_TRANSFER: raft_on_transfer(r, ev->peer, out); break;
+	case RAFT_EV_TRANSFER: raft_on_transfer(r, ev, out); break;
 	case RAFT_EV_VOTERS: raft_on_change(r, ev, out); break;
 	case RAFT_EV_DISK_FAILED: fail(r, out); break;
 	}

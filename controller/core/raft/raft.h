@@ -68,6 +68,7 @@ struct raft_event {
 	/* MESSAGE with an append, APPENDED: the voter sets in it; INSTALLED: the snapshot's */
 	const struct raft_voters_at *sets;
 	int32_t n_sets;
+	bool is_check; /* TRANSFER, VOTERS: gives the verdict, and changes nothing */
 	union {
 		const struct raft_msg *msg;
 		int64_t seq;                             /* PERSISTED */

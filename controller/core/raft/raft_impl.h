@@ -75,6 +75,6 @@ void raft_on_hello(struct raft *, const struct raft_msg *, struct raft_effects *
 void raft_say_hello(struct raft *, struct raft_effects *);
 void raft_on_change(struct raft *, const struct raft_event *, struct raft_effects *);
 void raft_write_directories(struct raft *, struct raft_effects *);
-void raft_on_transfer(struct raft *, int32_t to, struct raft_effects *);
+void raft_on_transfer(struct raft *, const struct raft_event *, struct raft_effects *);
 void raft_try_transfer(struct raft *, struct raft_effects *);
 void raft_hand_over(struct raft *, struct raft_effects *);

@@ -8,7 +8,7 @@
 
 static enum raft_verdict begin_change(struct raft *, enum raft_voters_op, struct raft_voter,
 				      struct raft_voters *);
-static enum raft_verdict begin_transfer(struct raft *, int32_t to);
+static enum raft_verdict choose_successor(struct raft *, int32_t *to);
 static bool could_decide(const struct raft *, const struct raft_voters *);
 static bool has_caught_up(const struct raft *, const struct raft_peer *);
 static struct raft_peer *best_voter(struct raft *);
@@ -136,7 +136,7 @@ void raft_on_change(struct raft *r, const struct raft_event *ev, struct raft_eff
 {
 	out->voters = r->voters.set;
 	out->verdict = begin_change(r, ev->change.op, ev->change.voter, &out->voters);
-	out->append_voters = out->verdict == RAFT_OK;
+	out->append_voters = out->verdict == RAFT_OK && !ev->is_check;
 }
 
 /* Zero directories were good enough to begin with; now a new disk must not pass for the old. */
@@ -164,11 +164,17 @@ void raft_write_directories(struct raft *r, struct raft_effects *out)
 }
 
 /* The target must have everything, so appending pauses (raft_can_append) until it has. */
-void raft_on_transfer(struct raft *r, int32_t to, struct raft_effects *out)
+void raft_on_transfer(struct raft *r, const struct raft_event *ev, struct raft_effects *out)
 {
-	out->verdict = begin_transfer(r, to);
-	if (out->verdict == RAFT_OK)
-		raft_try_transfer(r, out);
+	int32_t to = ev->peer;
+
+	out->verdict = choose_successor(r, &to);
+	if (out->verdict != RAFT_OK || ev->is_check)
+		return;
+	r->transfer_to = to;
+	/* A transfer that does not come about within an election timeout is given up (3.10). */
+	r->transfer_until_ms = r->now_ms + r->o.election_min_ms;
+	raft_try_transfer(r, out);
 }
 
 /* Called whenever the target may have come closer: a TIMEOUT_NOW that comes too early would end in
@@ -265,7 +271,8 @@ static bool has_caught_up(const struct raft *r, const struct raft_peer *p)
 	return p->match >= r->commit && !is_silent(r, p);
 }
 
-static enum raft_verdict begin_transfer(struct raft *r, int32_t to)
+/* A negative *to is replaced by the best voter. */
+static enum raft_verdict choose_successor(struct raft *r, int32_t *to)
 {
 	struct raft_peer *p = best_voter(r);
 
@@ -273,17 +280,14 @@ static enum raft_verdict begin_transfer(struct raft *r, int32_t to)
 		return RAFT_NOT_LEADER;
 	if (r->transfer_to >= 0 || r->voters.end > r->commit)
 		return RAFT_BUSY;
-	for (int32_t i = 0; i < r->n_peers && to >= 0; i++)
-		if (r->peers[i].who.id == to && r->peers[i].is_voter)
+	for (int32_t i = 0; i < r->n_peers && *to >= 0; i++)
+		if (r->peers[i].who.id == *to && r->peers[i].is_voter)
 			p = &r->peers[i];
-	if (p == NULL || (to >= 0 && p->who.id != to))
+	if (p == NULL || (*to >= 0 && p->who.id != *to))
 		return RAFT_UNKNOWN;
 	if (is_silent(r, p))
 		return RAFT_BEHIND;
-	r->transfer_to = p->who.id;
-	/* Appending pauses meanwhile, so a transfer that does not come about within an election
-	 * timeout is given up (3.10). */
-	r->transfer_until_ms = r->now_ms + r->o.election_min_ms;
+	*to = p->who.id;
 	return RAFT_OK;
 }
 

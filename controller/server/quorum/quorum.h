@@ -137,5 +137,7 @@ bool quorum_is_replaced(const struct quorum *, int32_t id);
 /* Forgets a controller that is no longer a voter.  Returns an enum kerr, explained in `why`. */
 int32_t quorum_unregister(struct quorum *, int32_t id, struct text *why);
 void quorum_describe(struct quorum *, struct arena *, Weir__Response *);
+/* Of a request that adds a voter, or checks that; otherwise NULL. */
+const Weir__AddVoter *quorum_get_add_voter(const Weir__Request *);
 void quorum_change(struct quorum *, struct rpc *, uint64_t id, const Weir__Request *,
 		   const struct ctl_asker *);

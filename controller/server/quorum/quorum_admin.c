@@ -15,6 +15,7 @@
 #define AGAIN_MS 20
 #define SILENCE_MS 1000
 #define SIGHT_MS 3000 /* from the start of a controller until the others know it, and some more */
+#define NO_SUCH_VOTER "the quorum has no such voter; to list the controllers: weir quorum"
 
 struct change {
 	struct list in_quorum;
@@ -24,7 +25,7 @@ struct change {
 	enum raft_voters_op op;
 	struct raft_voter voter;
 	struct ctl_asker asker;
-	bool any_directory;
+	bool any_directory, is_check;
 	int64_t began_ms, until_ms;
 	int64_t end, term; /* of its record; 0: raft has not taken it */
 	struct timer again;
@@ -37,35 +38,47 @@ static bool is_committed(const struct quorum *, const struct change *);
 static void finish(struct change *, int32_t code, const char *message);
 static int32_t code_of(enum raft_verdict, enum raft_voters_op);
 
+const Weir__AddVoter *quorum_get_add_voter(const Weir__Request *m)
+{
+	return m->body_case == WEIR__REQUEST__BODY_ADD_VOTER         ? m->add_voter
+	       : m->body_case == WEIR__REQUEST__BODY_CHECK_ADD_VOTER ? m->check_add_voter
+								     : NULL;
+}
+
 void quorum_change(struct quorum *q, struct rpc *rpc, uint64_t id, const Weir__Request *m,
 		   const struct ctl_asker *asker)
 {
 	struct change *c = mem_alloc(sizeof(*c));
-	bool is_add = m->body_case == WEIR__REQUEST__BODY_ADD_VOTER;
-	ProtobufCBinaryData none = { 0, NULL }, directory = none;
-	int32_t timeout_ms = 0;
+	const Weir__AddVoter *add = quorum_get_add_voter(m);
+	ProtobufCBinaryData none = { 0, NULL }, directory;
+	int32_t timeout_ms;
 
 	c->quorum = q;
 	c->rpc = rpc_get(rpc);
 	c->id = id;
 	c->asker = *asker;
+	c->is_check = m->body_case == WEIR__REQUEST__BODY_CHECK_ADD_VOTER ||
+		      m->body_case == WEIR__REQUEST__BODY_CHECK_REMOVE_VOTER ||
+		      m->body_case == WEIR__REQUEST__BODY_CHECK_TRANSFER_LEADER;
 	timer_init(&c->again, try_change, c);
 	list_push_back(&q->changes, &c->in_quorum);
-	if (m->body_case == WEIR__REQUEST__BODY_TRANSFER_LEADER) {
-		transfer(c, m->transfer_leader->to);
+	if (m->body_case == WEIR__REQUEST__BODY_TRANSFER_LEADER ||
+	    m->body_case == WEIR__REQUEST__BODY_CHECK_TRANSFER_LEADER) {
+		transfer(c, (c->is_check ? m->check_transfer_leader : m->transfer_leader)->to);
 		return;
 	}
-	if (is_add) {
+	if (add) {
 		c->op = RAFT_ADD;
-		c->voter.id = m->add_voter->id;
-		directory = m->add_voter->has_directory_id ? m->add_voter->directory_id : none;
-		timeout_ms = m->add_voter->timeout_ms;
+		c->voter.id = add->id;
+		directory = add->has_directory_id ? add->directory_id : none;
+		timeout_ms = add->timeout_ms;
 	} else {
+		const Weir__RemoveVoter *rm = c->is_check ? m->check_remove_voter : m->remove_voter;
+
 		c->op = RAFT_REMOVE;
-		c->voter.id = m->remove_voter->id;
-		directory =
-			m->remove_voter->has_directory_id ? m->remove_voter->directory_id : none;
-		timeout_ms = m->remove_voter->timeout_ms;
+		c->voter.id = rm->id;
+		directory = rm->has_directory_id ? rm->directory_id : none;
+		timeout_ms = rm->timeout_ms;
 	}
 	c->any_directory = !uuid_of(&directory, &c->voter.directory);
 	c->began_ms = env_mono_ms(q->env);
@@ -75,7 +88,7 @@ void quorum_change(struct quorum *q, struct rpc *rpc, uint64_t id, const Weir__R
 
 static void transfer(struct change *c, int32_t to)
 {
-	struct raft_event ev = { .kind = RAFT_EV_TRANSFER, .peer = to };
+	struct raft_event ev = { .kind = RAFT_EV_TRANSFER, .peer = to, .is_check = c->is_check };
 	enum raft_verdict verdict;
 
 	if (to == c->quorum->o->id && quorum_leads(c->quorum)) {
@@ -85,10 +98,14 @@ static void transfer(struct change *c, int32_t to)
 	list_remove(&c->in_quorum);
 	verdict = quorum_step(c->quorum, &ev);
 	if (verdict != RAFT_OK) {
-		finish(c, KERR_INVALID_REQUEST, raft_verdict_text(verdict));
+		finish(c, KERR_INVALID_REQUEST,
+		       verdict == RAFT_UNKNOWN  ? NO_SUCH_VOTER
+		       : verdict == RAFT_BEHIND ? "the successor does not respond"
+						: raft_verdict_text(verdict));
 		return;
 	}
-	c->quorum->successor_term = quorum_term(c->quorum) + 1;
+	if (!c->is_check)
+		c->quorum->successor_term = quorum_term(c->quorum) + 1;
 	finish(c, KERR_NONE, NULL);
 }
 
@@ -177,7 +194,7 @@ static void try_change(void *arg)
 {
 	struct change *c = arg;
 	struct quorum *q = c->quorum;
-	struct raft_event ev = { .kind = RAFT_EV_VOTERS };
+	struct raft_event ev = { .kind = RAFT_EV_VOTERS, .is_check = c->is_check };
 	enum raft_verdict verdict;
 
 	/* The timer, and raft has taken it long ago: an old set cannot be put back, only the
@@ -204,10 +221,14 @@ static void try_change(void *arg)
 	ev.change.op = c->op;
 	ev.change.voter = c->voter;
 	list_remove(&c->in_quorum); /* the step settles the changes that are there */
-	q->asker = &c->asker;
+	q->asker = c->is_check ? NULL : &c->asker;
 	verdict = quorum_step(q, &ev);
 	q->asker = NULL;
 	list_push_back(&q->changes, &c->in_quorum);
+	if (verdict == RAFT_OK && c->is_check) {
+		finish(c, KERR_NONE, NULL);
+		return;
+	}
 	if (verdict == RAFT_OK) {
 		c->end = mlog_end(q->log);
 		c->term = q->raft.term;
@@ -224,7 +245,8 @@ static void try_change(void *arg)
 	else if (verdict == RAFT_UNKNOWN && c->op == RAFT_ADD)
 		finish_unseen(c);
 	else
-		finish(c, code_of(verdict, c->op), raft_verdict_text(verdict));
+		finish(c, code_of(verdict, c->op),
+		       verdict == RAFT_UNKNOWN ? NO_SUCH_VOTER : raft_verdict_text(verdict));
 }
 
 /* Raft says this when no change is under way: what it speaks of is committed. */
