@@ -4,6 +4,7 @@ import os
 import resource
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
@@ -111,6 +112,18 @@ def a_controllers_address_will_do_for_a_brokers():
     with Cluster(brokers=1) as c:
         at = c.nodes[101]["address"]
         expect(c.weir("cluster", "health", "-b", at).stdout.startswith("HEALTHY"), "through " + at)
+
+
+@test
+def the_wait_for_health_outlasts_a_broker_that_is_down():
+    with Cluster(1) as c:
+        c.kill(1)
+        with ThreadPoolExecutor(1) as pool:
+            long_wait = pool.submit(c.weir, "cluster", "health", "-b", c.nodes[1]["address"], "--until-healthy", "25s")
+            done = c.weir("cluster", "health", "-b", c.nodes[1]["address"], "--until-healthy", "500ms", check=False)
+            expect_eq((done.returncode, done.stderr.count("error:")), (3, 1), f"a wait that ends first ({done.stderr})")
+            c.restart(1)
+            expect("HEALTHY" in long_wait.result().stdout, "the verdict")
 
 
 if __name__ == "__main__":

@@ -102,6 +102,7 @@ struct cli {
 	bool headers, color, raw_units;
 	const char *columns, *sort_by; /* of lists; NULL: as they come */
 	int64_t timeout_ms, wait_ms;
+	int64_t connect_until_ms; /* until then, addresses that do not respond are tried again */
 	int late_code; /* of what went wrong while printing; CLI_OK: nothing */
 	int32_t sight; /* the command's; some flags need more */
 	int32_t unseen; /* parts of which something was left out of an answer */

@@ -26,6 +26,7 @@
 #define ALIVE_MS 1000
 #define ANSWER_SPARE_MS 2000 /* beyond the request's own timeout */
 #define PAUSE_SHARE 10       /* of the time waited so far: what the next try waits for */
+#define SEARCH_AGAIN (-1)    /* instead of an exit code: see cli.connect_until_ms */
 #define NOT_SERVING                                                                                \
 	"too many connections, or a broker that no controller has accepted (see its log)"
 
@@ -112,8 +113,13 @@ static int call(struct cli *cli, enum metadata_need need, const Weir__Request *r
 	if (cli_flag(cli, "saved"))
 		return saved_call(cli, request, what, out);
 	for (bool was_told = false;; cli_sleep_ms(pause_ms(began_ms))) {
-		if (!cli->link && (code = connect_any(cli, what)))
-			return code;
+		if (!cli->link && (code = connect_any(cli, what))) {
+			if (code != SEARCH_AGAIN)
+				return code;
+			began_ms = cli_now_ms(); /* the request's own time has not begun */
+			deadline_ms = began_ms + cli->timeout_ms + ANSWER_SPARE_MS;
+			continue;
+		}
 		if (cli->link->is_orphan) {
 			if (cli->link->is_kafka ||
 			    cli_now_ms() >=
@@ -606,6 +612,8 @@ static int search(struct cli *cli, struct cli_link *link, const char *what)
 		return CLI_OK;
 	if (link->refusal)
 		return cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what, link->refusal);
+	if (cli_now_ms() < cli->connect_until_ms)
+		return SEARCH_AGAIN;
 	if (geteuid() != 0 && access("/etc/weir/host.properties", F_OK) == 0)
 		fputs("note: root has the profile for this host's cluster: use sudo\n", stderr);
 	return cli_fail(cli, CLI_UNREACHABLE,

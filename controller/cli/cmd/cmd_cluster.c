@@ -41,6 +41,7 @@ static int cmd_cluster_health(struct cli *cli)
 
 	if (!read_patience(cli, &wait_ms))
 		return CLI_USAGE;
+	cli->connect_until_ms = wait_ms > 0 ? began_ms + wait_ms : 0;
 	mark = arena_mark(&cli->mem);
 	for (;; arena_release(&cli->mem, mark)) {
 		if ((code = health_load_view(cli, METADATA_BASIC, &v)))
