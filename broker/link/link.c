@@ -412,6 +412,7 @@ static void registered(void *arg, enum err e, const ProtobufCMessage *m)
 		ctllink_refuse_history(l, r->registered_broker->metadata_end);
 		return;
 	}
+	agreement_note_registration(l->broker, r->registered_broker->metadata_end);
 	l->tries = l->n_refused = l->n_timeouts = 0;
 	l->refusal[0] = '\0';
 	l->undecided_by = -1;

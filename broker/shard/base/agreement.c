@@ -8,6 +8,9 @@
 #include "broker/shard/base/shard.h"
 #include "common/base/log.h"
 
+/* A connection that has survived a cut delivers the missed metadata without a new registration. */
+#define CATCH_UP_MS 3000
+
 static int64_t clock_error_ms(struct env *env)
 {
 	return env_machine_wall_ms(env) - env_mono_ms(env) - atomic_load(&env->cluster_offset_ms);
@@ -75,13 +78,35 @@ struct retention_conf agreement_own_retention(const struct broker *b)
 	return c;
 }
 
+void agreement_note_registration(struct broker *b, int64_t metadata_end)
+{
+	atomic_store(&b->agreement.metadata_end, metadata_end);
+}
+
+void agreement_note_isolation(struct broker *b, bool is_isolated)
+{
+	atomic_store(&b->agreement.doubted_until_ms,
+		     is_isolated ? INT64_MAX : env_mono_ms(b->shards[0]->env) + CATCH_UP_MS);
+}
+
 /* An image with this broker's registration has the settings of all that registered before it, and
- * the partition's configs are the most lenient of these. */
+ * the partition's configs are the most lenient of these.  A broker that an operator holds fenced
+ * keeps receiving the metadata. */
+static bool confirms_settings(const struct shard *s)
+{
+	const struct agreement *a = &s->broker->agreement;
+	const struct image_broker *self =
+		s->image ? image_broker(s->image, s->broker->conf->node_id) : NULL;
+
+	return self && (!self->is_fenced || self->is_held) &&
+	       s->image->offset >= atomic_load(&a->metadata_end) &&
+	       env_mono_ms(s->env) >= atomic_load(&a->doubted_until_ms);
+}
+
 unsigned agreement_evidence(const struct partition *p)
 {
 	const struct shard *s = p->shard;
-	bool is_registered = s->image && image_broker(s->image, s->broker->conf->node_id);
 
 	return (agreement_confirms_clock(s->broker, s->id) ? EVIDENCE_AGREED_CLOCK : 0) |
-	       (is_registered ? EVIDENCE_AGREED_CONFIG : 0);
+	       (confirms_settings(s) ? EVIDENCE_AGREED_CONFIG : 0);
 }

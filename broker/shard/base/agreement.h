@@ -5,7 +5,8 @@
  * while no controller is up.  While the wall clock is far from that time, env_wall_ms gives the
  * cluster's time on every shard, and nothing is removed by time.
  *
- * The settings are those of common/meta/config/retention_conf.h. */
+ * The settings are those of common/meta/config/retention_conf.h.  They do not count while the broker
+ * may have missed a change: the controller completes one without waiting for a fenced broker. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/meta/health/clocks.h"
@@ -24,11 +25,16 @@ struct agreement { /* shard 0 writes it */
 	struct clock_reading time;
 	_Atomic int source; /* enum time_source */
 	bool is_far;        /* as the log said last */
+	_Atomic int64_t metadata_end;     /* the controller's, at the last registration */
+	_Atomic int64_t doubted_until_ms; /* monotonic: the settings, after an isolation */
 };
 
 /* On shard 0, with the response to a heartbeat; NULL: the controller compares no clocks. */
 void agreement_take_time(struct broker *, const Weir__ClusterTime *);
 bool agreement_confirms_clock(const struct broker *, int shard);
+/* On shard 0. */
+void agreement_note_registration(struct broker *, int64_t metadata_end);
+void agreement_note_isolation(struct broker *, bool is_isolated);
 /* What this broker's options file says. */
 struct retention_conf agreement_own_retention(const struct broker *);
 /* EVIDENCE_AGREED_CLOCK and EVIDENCE_AGREED_CONFIG (discard_rule.h), as far as they hold. */

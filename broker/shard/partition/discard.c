@@ -340,6 +340,8 @@ void discard_begin_expiry(struct discard_expiry *x, struct partition *p)
 	x->former = p->former_retention.limits;
 	if (x->allowed.retention_ms < 0)
 		x->former.ms = -1; /* the clock may be in doubt */
+	if (x->allowed.retention_bytes < 0)
+		x->former.bytes = -1; /* and so may the settings */
 	if (!x->is_continued && (x->former.ms != x->allowed.retention_ms ||
 				 x->former.bytes != x->allowed.retention_bytes))
 		x->trash = trash_put_begin(p, WEIR__TRASH_REASON__TRASH_RETENTION_SHORTENED);

@@ -113,8 +113,10 @@ static void note_contact(struct isolation *iso)
 {
 	end_probes(iso);
 	iso->quiet_ticks = 0;
-	if (atomic_exchange(&iso->zero->broker->is_isolated, false))
-		log_info("broker", "no longer cut off from the cluster: serving clients");
+	if (!atomic_exchange(&iso->zero->broker->is_isolated, false))
+		return;
+	agreement_note_isolation(iso->zero->broker, false);
+	log_info("broker", "no longer cut off from the cluster: serving clients");
 }
 
 static void start_probes(struct isolation *iso)
@@ -199,6 +201,7 @@ static void isolate_broker(struct broker *b)
 	log_warn("broker",
 		 "cut off from the cluster: closing client connections until it is reachable");
 	atomic_store(&b->is_isolated, true);
+	agreement_note_isolation(b, true);
 	for (int i = 0; i < b->n_shards; i++) {
 		struct isolation_mail *m = mem_alloc(sizeof(*m));
 

@@ -12,7 +12,8 @@
  *   - all probed brokers refuse or close the connection: the network works, and they are down;
  *   - its metadata has no other unfenced broker, so it can have no successor.
  *
- * Safety does not depend on the verdict: acks=all needs the followers in any case.
+ * Writes are safe whatever the verdict: acks=all needs the followers in any case.  An isolated
+ * broker also suspends retention and compaction, whose settings may have changed (agreement.h).
  * Everything here runs on shard 0. */
 #pragma once
 #include "broker/shard/base/shard.h"

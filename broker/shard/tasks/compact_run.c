@@ -10,6 +10,7 @@
 
 #include "broker/log/holes.h"
 #include "broker/shard/partition/aborts.h"
+#include "broker/shard/partition/discard.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
@@ -216,13 +217,13 @@ static void slice_work(struct job *job)
 	compaction_work(r->round, r->slice_bytes);
 }
 
-/* The log may be gone, failed, or on its way to another directory. */
+/* The log may be gone, failed, or on its way to another directory, or its policy in doubt. */
 static bool is_over(const struct compact_run *r)
 {
 	const struct partition *p = r->p;
 
 	return r->must_end || p->is_dropped || p->shard->is_stopping || p->move ||
-	       p->state != PARTITION_OPEN ||
+	       p->state != PARTITION_OPEN || !discard_is_allowed(p, DISCARD_COMPACTED) ||
 	       atomic_load(&p->shard->broker->dirs->v[p->dir].offline);
 }
 

@@ -1,4 +1,4 @@
-/* clocks.c - wrong clocks, and brokers whose files differ in retention. */
+/* clocks.c - wrong clocks, and brokers whose retention settings differ or are out of date. */
 #include "broker/shard/partition/partition.h"
 #include "tests/sim/scenes/lib/scene_group.h"
 #include "tests/sim/scenes/lib/scene_table.h"
@@ -211,7 +211,46 @@ static void a_shorter_retention_waits_for_the_last_file(struct stage *s)
 	expect(s, first_offset(s, X) == 1, "the retention of all files applies");
 }
 
+/* X would pass its log start on to the others once it leads again. */
+static void a_cut_off_broker_suspends_retention(struct stage *s)
+{
+	open_with_record(s, (struct staging){ .retention_ms = 8000 });
+	isolate(s, X);
+	pass_ms(s, 4000);
+	set_topic_config(s, "retention.ms", "3600000");
+	s->topic->retention_ms = HOUR_MS;
+	pass_ms(s, 8000);
+	mend_all(s);
+	lead_by_x(s);
+	pass_ms(s, 4000);
+	expect_everywhere(s, "M1");
+	s->topic->retention_ms = 500;
+	set_topic_config(s, "retention.ms", "500");
+	pass_ms(s, 2000);
+	expect(s, first_offset(s, X) == 1, "retention to resume");
+}
+
+static void a_cut_off_broker_suspends_compaction(struct stage *s)
+{
+	s->cluster->topic_conf[3] = "min.compaction.lag.ms=8000";
+	open_table(s, &(struct staging){ 0 }, "delete.retention.ms=3600000");
+	for (int i = 0; i < 3; i++) {
+		acked(s, (const char *[]){ "A1", "A2", "B1" }[i], ALL);
+		pass_ms(s, 5);
+	}
+	isolate(s, X);
+	pass_ms(s, 4000);
+	set_topic_config(s, "cleanup.policy", "delete");
+	pass_ms(s, 8000);
+	mend_all(s);
+	lead_by_x(s);
+	pass_ms(s, 4000);
+	expect_everywhere(s, "A1 A2 B1");
+}
+
 const struct scene clock_scenes[] = {
+	{ "a_cut_off_broker_suspends_retention", a_cut_off_broker_suspends_retention },
+	{ "a_cut_off_broker_suspends_compaction", a_cut_off_broker_suspends_compaction },
 	{ "a_leader_a_year_ahead_deletes_nothing", a_leader_a_year_ahead_deletes_nothing },
 	{ "a_clock_jumps_while_no_controller_is_up", a_clock_jumps_while_no_controller_is_up },
 	{ "the_active_controller_is_outvoted", the_active_controller_is_outvoted },
