@@ -109,7 +109,9 @@ bool dirs_is_any_stalled(const struct dirs *d)
 
 static int64_t rate_place(const struct dirs *d, int dir)
 {
-	return atomic_load(&d->v[dir].n_partitions) + (int64_t)dirs_is_stalled(d, dir) * INT32_MAX;
+	int64_t trouble = 2 * dirs_is_stalled(d, dir) + dirs_is_full(d, dir);
+
+	return atomic_load(&d->v[dir].n_partitions) + trouble * INT32_MAX;
 }
 
 int dirs_place(const struct dirs *d)

@@ -123,7 +123,8 @@ bool dirs_any_offline(const struct dirs *);
 /* A new one, for a replica that gets another directory. */
 struct placement dirs_placement(struct dirs *);
 bool dirs_is_any_stalled(const struct dirs *);
-/* The online directory with the fewest partitions, a stalled one only if all are; -1: none. */
+/* The online directory with the fewest partitions; -1: none.  A full one is chosen only if no other
+ * can be written, and a stalled one only if all are. */
 int dirs_place(const struct dirs *);
 /* Asked before something is made in a directory, and every second: online, and where it was at the
  * start.  One that was unmounted, moved or removed fails here.  Blocks. */

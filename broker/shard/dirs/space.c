@@ -140,6 +140,7 @@ static void look_work(struct job *job)
 	    !dirs_set_full(b->dirs, m->dir, false))
 		return;
 	atomic_store(&d->caught_up_bytes, 0);
+	atomic_store(&d->full_at_ms, 0); /* that forecast was made without free space */
 	log_info("dirs", "the log directory has free space again", F_Z("path", d->path),
 		 F_I64("free_bytes", left));
 }
@@ -191,6 +192,20 @@ void space_note_append(struct partition *p, int64_t bytes)
 	step = s->dynamic.free_bytes_min / MEASURES_PER_RESERVE / s->broker->n_shards;
 	s->bytes_to_measure = i64_min(i64_max(step, MEASURE_BYTES_MIN), MEASURE_BYTES_MAX);
 	(void)measure(s->broker, s->env, p->dir);
+}
+
+void space_measure(struct shard *s, int dir)
+{
+	(void)measure(s->broker, s->env, dir);
+}
+
+bool space_can_take(const struct broker *b, int dir, int64_t bytes)
+{
+	const struct dir *d = &b->dirs->v[dir];
+
+	return !atomic_load(&d->is_full) &&
+	       (atomic_load(&d->total_bytes) == 0 ||
+		bytes <= atomic_load(&d->free_bytes) - atomic_load(&b->free_bytes_min));
 }
 
 bool space_opens_reserve(const struct partition *p)

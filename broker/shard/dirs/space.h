@@ -28,6 +28,9 @@ void space_start(struct space *);
 void space_stop(struct space *);
 
 void space_note_append(struct partition *, int64_t bytes);
+void space_measure(struct shard *, int dir); /* after a large write that was no append */
+/* Do so many more bytes leave the reserve alone, as of the last measurement? */
+bool space_can_take(const struct broker *, int dir, int64_t bytes);
 /* Leader: do full followers get this partition's records, whether or not the ISR needs them? */
 bool space_opens_reserve(const struct partition *);
 /* Follower: may it store fetched records?  `uses_reserve` is the leader's mark. */

@@ -3,6 +3,7 @@
 
 #include "broker/core/partition/tail_cache.h"
 #include "broker/shard/partition/partition.h"
+#include "broker/shard/tasks/move.h"
 
 enum { STEP_BEGIN, STEP_SWITCH, STEP_END };
 
@@ -35,6 +36,8 @@ static void end_step(struct log_change *c, enum err e)
 	struct exchange_run *r = CONTAINER_OF(c, struct exchange_run, change);
 
 	c->p->tail = TAIL_NONE; /* it may have records that the new segment lacks */
+	if (r->step == STEP_SWITCH)
+		move_restart(c->p); /* of a move that began during the exchange */
 	if (e || r->step == STEP_END) {
 		r->done(r, e == ERR_CLOSED ? ERR_INVALID : e);
 		return;

@@ -15,6 +15,7 @@
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/flushing.h"
 #include "broker/shard/dirs/removal.h"
+#include "broker/shard/dirs/space.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/serve/cold_read.h"
@@ -77,7 +78,8 @@ void move_request_paced(struct partition *p, int dir)
 }
 
 /* What the replica holds now may be less than what was copied before the start.  A power loss, or a
- * device that failed, leaves of the copy what it likes: that one is begun again. */
+ * device that failed, leaves of the copy what it likes: that one is begun again.  So is the copy of
+ * a compacted log, which may hold records whose tombstones have been removed since. */
 void move_resume(struct partition *p)
 {
 	struct dirs *dirs = p->shard->broker->dirs;
@@ -92,7 +94,9 @@ void move_resume(struct partition *p)
 	}
 	m = move_new(p, row->dir, row->text);
 	m->is_resumed = true;
-	m->cut = dirs_are_unsure(dirs) ? 0 : plog_end(p->log);
+	m->cut = dirs_are_unsure(dirs) || plog_was_compacted(p->log) || p->compacted_to > 0
+			 ? 0
+			 : plog_end(p->log);
 	log_info("move", "log directory move resumed after a restart",
 		 F_Z("partition", p->dir_name), F_Z("to", m->future.path));
 	pump(m);
@@ -100,7 +104,8 @@ void move_resume(struct partition *p)
 
 static void discard_copy(struct move *m)
 {
-	removal_of_future(m->shard, m->dir, m->name);
+	if (m->work || !m->is_new) /* else nothing was created */
+		removal_of_future(m->shard, m->dir, m->name);
 	move_free(m);
 }
 
@@ -151,13 +156,20 @@ void move_truncated(struct partition *p, int64_t offset)
 		p->move->cut = i64_min(p->move->cut, offset);
 }
 
+void move_restart(struct partition *p)
+{
+	move_truncated(p, 0);
+}
+
 struct move_state move_state_of(const struct partition *p)
 {
 	const struct move *m = p->move;
+	int64_t end;
 
-	if (!m || m->end < 0 || m->is_ending)
+	if (!m || m->is_ending)
 		return (struct move_state){ .dir = -1 };
-	return (struct move_state){ m->dir, m->bytes, i64_max(0, plog_end(p->log) - m->end) };
+	end = m->end < 0 ? plog_start(p->log) : m->end;
+	return (struct move_state){ m->dir, m->bytes, i64_max(0, plog_end(p->log) - end) };
 }
 
 static struct move *move_new(struct partition *p, int dir, const char *name)
@@ -448,6 +460,7 @@ static void end_append(struct move *m, enum err e)
 {
 	m->is_short &= e != ERR_OK;
 	m->is_caught_up &= e == ERR_OK;
+	space_measure(m->shard, m->dir);
 	if (m->is_paced)
 		copy_pacing_charge(m->p, COPY_BETWEEN_DISKS,
 				   i64_max(plog_end(m->p->log) - m->end, 0), m->end - m->chunk.from,
@@ -562,8 +575,31 @@ static void submit_swap(struct move *m)
 
 /* ---- the next step --------------------------------------------------------------------------- */
 
+/* Ends the move before it fills the target, which would stop the writes to the replicas there.
+ * The size of a resumed copy is known only once it is open. */
+static bool abort_for_target(struct move *m)
+{
+	struct dirs *dirs = m->shard->broker->dirs;
+	int64_t bytes = plog_bytes(m->p->log) - m->bytes;
+
+	if (atomic_load(&dirs->v[m->dir].offline))
+		log_error("move", "the destination directory has failed",
+			  F_Z("partition", m->p->dir_name), F_Z("path", m->future.path));
+	else if ((m->is_new || m->future.log) && !space_can_take(m->shard->broker, m->dir, bytes))
+		log_error("move", "the destination directory lacks the space for the replica",
+			  F_Z("partition", m->p->dir_name), F_Z("path", m->future.path),
+			  F_I64("bytes_to_copy", i64_max(bytes, 0)),
+			  F_I64("free_bytes", atomic_load(&dirs->v[m->dir].free_bytes)));
+	else
+		return false;
+	move_end(m->p);
+	return true;
+}
+
 static void pump(struct move *m)
 {
+	if (!m->has_swap && !m->shard->is_stopping && abort_for_target(m))
+		return;
 	if (m->is_ending || m->shard->is_stopping || is_stalled(m)) {
 		if (holds_log(m))
 			log_change_release(&m->swap, ERR_CLOSED);

@@ -5,7 +5,7 @@
  * and the old directory goes the way of a deleted one.  A start finds it by its name and goes on.
  *
  *   move_request -> open -> copy: read, append -> flush once -> copy -> swap
- *   failure, cancel, drop: the future directory is removed
+ *   failure, lack of space, cancel, drop: the future directory is removed
  *
  * Truncations of the replica reach the future log, too: what it holds is always a prefix of the
  * replica's log.  Reads run on the source's threads and all else on the target's, so a hung
@@ -27,6 +27,8 @@ void move_stop(struct partition *);
 void move_close(struct partition *);
 /* The replica's log was cut: keep nothing from offset on. */
 void move_truncated(struct partition *, int64_t offset);
+/* Segments of the replica's log were replaced: the copy must not mix old and new ones. */
+void move_restart(struct partition *);
 
 /* It takes its place within milliseconds, if no job is at work on the present log until then. */
 bool move_is_next(const struct partition *);

@@ -241,6 +241,28 @@ static void an_exchange_is_interrupted(struct stage *s)
 	wait_log(s, X, "B1 A2 C1");
 }
 
+/* The partition's state, such as its aborted transactions, describes the new segments.  The jobs'
+ * delays differ from step to step. */
+static void a_move_begins_during_an_exchange(struct stage *s)
+{
+	int to;
+
+	s->has_reached_step = s->step < 20;
+	s->cluster->topic_conf[3] = "min.compaction.lag.ms=500";
+	open_table(s, &(struct staging){ .brokers = 1, .rf = 1, .log_dirs = 2 },
+		   "delete.retention.ms=100");
+	to = 1 - dir_of(s, X);
+	append_apart(s, "A1");
+	append_apart(s, "A2");
+	append_apart(s, "B1");
+	stage_machine(s, X)->job_us_more = 10000 + s->step * 1000;
+	run_until(s, 0, has_begun_exchange);
+	begin_dir_move(s, X, to);
+	run_until(s, 0, has_no_move);
+	expect(s, dir_of(s, X) == to, "the replica to have moved");
+	expect_log(s, X, "A2 B1");
+}
+
 static bool is_scrubbing(const struct partition *p)
 {
 	return scrubbing_get_queue(p)->at == p;
@@ -350,6 +372,7 @@ const struct scene task_scenes[] = {
 	{ "a_failed_preparation_is_reported", a_failed_preparation_is_reported },
 	{ "a_swap_is_interrupted", a_swap_is_interrupted },
 	{ "an_exchange_is_interrupted", an_exchange_is_interrupted },
+	{ "a_move_begins_during_an_exchange", a_move_begins_during_an_exchange },
 	{ "a_swap_copies_the_last_records", a_swap_copies_the_last_records },
 	{ "a_move_is_cancelled_during_its_swap", a_move_is_cancelled_during_its_swap },
 	{ "a_hung_target_does_not_hold_the_partition", a_hung_target_does_not_hold_the_partition },
