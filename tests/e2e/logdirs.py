@@ -1,17 +1,24 @@
 #!/usr/bin/python3
 """logdirs.py - replicas move between the log directories of a broker (KIP-113)."""
+import contextlib
 import glob
+import json
 import os
 import resource
+import shutil
 import struct
+import subprocess
 import sys
 import time
+from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
+from lib.disk import Small
 from lib.history import Load, equal_replicas
 from lib.msg import call
+from lib.records import consume, produce
 from lib.wire import Reader, array, ask, compact, set_config
 
 STORAGE_ERROR, DIR_NOT_FOUND, NOT_AVAILABLE = 56, 57, 9
@@ -169,6 +176,125 @@ def what_cannot_be_moved_is_refused():
         move(c, 1, dirs[1][1], "coming", range(4))
         c.create("coming", [[1]] * 4)
         wait_for(lambda: all(hosted(c, 1, dirs[1][1], "coming", n) for n in range(4)), 20, "replicas where asked for")
+
+
+def write_plan(c, path):
+    """For t-0 on broker 1."""
+    name = os.path.join(c.dir, "plan.json")
+    with open(name, "w") as f:
+        json.dump({"partitions": [{"topic": "t", "partition": 0, "replicas": [1], "log_dirs": [path]}]}, f)
+    return name
+
+
+def run_kafka_tool(c, plan, action):
+    return subprocess.run(["kafka-reassign-partitions.sh", "--bootstrap-server", c.bootstrap, "--reassignment-json-file", plan, action],
+                          executable=WEIR, capture_output=True, text=True, timeout=60, check=True)
+
+
+def find_other_dir(c, dirs):
+    return dirs[where(c, 1)["t", 0, False] == dirs[0]]
+
+
+@test
+def an_old_copy_brings_no_deleted_key_back():
+    """A failed disk keeps the copy of an aborted move, and the next start resumes that move."""
+    with Cluster(1, {"log.cleaner.backoff.ms": 100}) as c:
+        dirs = two_dirs(c)[1]
+        c.create("t", [[1]], min_insync_replicas=1, cleanup_policy="compact", segment_ms=100, delete_retention_ms=1,
+                 min_cleanable_dirty_ratio=0)
+        p = producer(c)
+        for n in range(20):
+            p.produce("t", key=f"k{n}", value=b"deleted" * 10000, partition=0)
+            expect_eq(p.flush(60), 0, "records not written")
+        there, other = where(c, 1)["t", 0, False], find_other_dir(c, dirs)
+        set_config(c, BROKER, "1", replica_alter_log_dirs_io_max_bytes_per_second=10000)
+        move(c, 1, other, "t", [0])
+        segment = wait_for(lambda: [f for f in Path(other).glob("*-future/*.log") if b"deleted" in f.read_bytes()], 30, "a copy")[0]
+        copy, kept = segment.parent, os.path.join(c.dir, "kept")
+        c.kill(1)
+        shutil.move(copy, kept)
+        c.restart(1)
+        for n in range(20):
+            p.produce("t", key=f"k{n}", value=None, partition=0)
+
+        def has_only_marks():
+            produce(c, "t", "-K", ":", data=b"mark:mark\n")
+            return set(values(c, "t")) == {b"mark"}
+        expect_eq(p.flush(60), 0, "tombstones not written")
+        wait_for(has_only_marks, 60, "the values and their tombstones to go")
+        set_config(c, BROKER, "1", replica_alter_log_dirs_io_max_bytes_per_second=None)
+        expect_eq(where(c, 1, "t"), {("t", 0, False): there}, "the replica")
+        c.kill(1)
+        shutil.move(kept, copy)
+        c.restart(1)
+        wait_for(lambda: where(c, 1, "t") == {("t", 0, False): other}, 30, "the resumed move")
+        expect_eq(set(values(c, "t")), {b"mark"}, "values")
+
+
+@test
+def commands_wait_for_list_and_cancel_a_move():
+    with Cluster(1) as c:
+        dirs = two_dirs(c)[1]
+        c.create("t", [[1]], min_insync_replicas=1)
+        for _ in range(10):
+            produce(c, "t", data=b"x" * 200000 + b"\n")
+        there, other = where(c, 1)["t", 0, False], find_other_dir(c, dirs)
+        plan = write_plan(c, other + "/")
+        set_config(c, BROKER, "1", replica_alter_log_dirs_io_max_bytes_per_second=1000)
+        for cancel in ("replicas", "cancel"), ("replicas", "cancel", "t-0", "-o", "json"), None:
+            done = c.weir("replicas", "reassign", "--plan", plan, "--wait", "300ms", check=False)
+            expect(done.returncode == 3 and "done" not in done.stdout, done.stdout + done.stderr)
+            c.weir("replicas", "cancel", "--dry-run")
+            c.weir("replicas", "cancel", "t-1")
+            expect(f"moving t-0 on broker 1 from {there} to {other}" in c.weir("replicas", "status").stdout, "the status")
+            expect("replica t-0-1 is still in progress" in run_kafka_tool(c, plan, "--verify").stdout, "the verdict")
+            done = c.weir(*cancel) if cancel else run_kafka_tool(c, plan, "--cancel")
+            expect("cancelled the move of" in done.stdout + done.stderr, done.stdout + done.stderr)
+            expect_eq(where(c, 1, "t"), {("t", 0, False): there}, f"the replica after {cancel}")
+        expect("is not being moved" in run_kafka_tool(c, plan, "--verify").stdout, "the verdict after the cancellation")
+        set_config(c, BROKER, "1", replica_alter_log_dirs_io_max_bytes_per_second=2000000)
+        c.weir("replicas", "reassign", "--plan", plan)
+        expect_eq(where(c, 1, "t"), {("t", 0, False): other}, "the replica when the command has ended")
+        expect("replica t-0-1 completed successfully" in run_kafka_tool(c, plan, "--verify").stdout, "the last verdict")
+        expect_eq(c.weir("replicas", "status").stdout, "no reassignment is in progress\n", "the last status")
+
+
+@contextlib.contextmanager
+def start_with_small_dir():
+    """Yields a cluster whose topic t is on the large one of two disks, and the small disk."""
+    with Cluster(1, {"log.dir.free.bytes.min": 4 << 20}) as c:
+        c.create("t", [[1]], min_insync_replicas=1)
+        path = os.path.join(c.nodes[1]["dir"], "more")
+        os.mkdir(path)
+        disk = Small(path, 16)
+        try:
+            two_dirs(c)
+            yield c, disk
+        finally:
+            c.weir("local", "down", check=False, timeout=60)
+            disk.unmount()
+
+
+@test
+def a_move_leaves_the_reserve_of_its_target():
+    with start_with_small_dir() as (c, disk):
+        produce(c, "t", data=(b"x" * 99999 + b"\n") * 140)
+        before = where(c, 1, "t")
+        done = c.weir("replicas", "reassign", "--plan", write_plan(c, disk.path), check=False)
+        expect(done.returncode == 1 and f"is not moving to {disk.path}" in done.stderr, done.stdout + done.stderr)
+        expect_eq(where(c, 1, "t"), before, "the replica")
+        expect("lacks the space" in c.log_text(1) and "produce requests are refused" not in c.log_text(1), "the log")
+        expect_eq(len(consume(c, "t").splitlines()), 140, "records")
+
+
+@test
+def new_replicas_avoid_a_full_directory():
+    with start_with_small_dir() as (c, disk):
+        disk.fill(leave=1 << 20)
+        wait_for(lambda: "is full" in c.weir("cluster", "health", check=False).stdout, 30, "a full disk")
+        c.create("new", [[1]] * 4, min_insync_replicas=1)
+        produce(c, "new", "-K", ":", data=b"".join(b"%d:x\n" % n for n in range(40)))
+        expect(disk.path not in where(c, 1, "new").values(), "a replica is on the full disk")
 
 
 @test

@@ -233,16 +233,8 @@ int cmd_brokers_undrain(struct cli *cli)
 
 static void print_load_notes(struct cli *cli, const Weir__BalancerPlan *moves)
 {
-	bool has_disk_moves = false;
-
-	for (size_t i = 0; i < moves->n_moves; i++)
-		has_disk_moves |= moves->moves[i]->kind == WEIR__BALANCER_MOVE__KIND__DISK;
 	for (size_t i = 0; i < moves->n_obstacles; i++)
 		fprintf(stderr, "note: %s\n", text_of_user(cli, moves->obstacles[i]));
-	if (has_disk_moves)
-		fputs("note: some replicas move between the disks of a broker, which this command "
-		      "does not wait for; see: weir brokers logdirs\n",
-		      stderr);
 	if (moves->n_moves < (size_t)moves->total_moves)
 		fprintf(stderr, "note: these are the first %zu of %d moves; run it again later\n",
 			moves->n_moves, moves->total_moves);
@@ -437,7 +429,7 @@ static int end_throttle(struct cli *cli, const struct plan *plan)
 
 static int finish(struct cli *cli, const struct plan *plan, int64_t began_ms)
 {
-	int64_t wait_ms;
+	int64_t wait_ms, deadline_ms;
 	int code, n_moved = 0;
 
 	if (cli_switch(cli, "no-wait")) {
@@ -450,12 +442,14 @@ static int finish(struct cli *cli, const struct plan *plan, int64_t began_ms)
 	}
 	if (!cli_duration(cli, "wait", WAIT_MS, &wait_ms))
 		return CLI_USAGE;
-	if ((code = wait_for_moves(cli, plan, wait_ms, &n_moved)))
+	deadline_ms = cli_now_ms() + wait_ms;
+	if ((code = wait_for_moves(cli, plan, wait_ms, &n_moved)) ||
+	    (code = end_throttle(cli, plan)) || (code = move_dirs_wait(cli, plan, deadline_ms)))
 		return code;
 	if (out_is_for_people(cli))
 		printf("done   %d partition%s in %s\n", n_moved, n_moved == 1 ? "" : "s",
 		       text_of_duration(cli, cli_now_ms() - began_ms));
-	return end_throttle(cli, plan);
+	return CLI_OK;
 }
 
 /* The controller looks at the plan as if it were meant: whoever tries a command first hears what
@@ -526,6 +520,22 @@ static void status_row(struct out *o, const struct view_walk *w, const struct re
 	out_known(o, lag);
 }
 
+/* These have no row in the lists, so programs get them as notes. */
+static void print_dir_moves(struct cli *cli, const struct replica_places *moves, const char *prefix)
+{
+	bool is_note = !out_is_for_people(cli);
+
+	for (int i = 0; i < moves->n; i++) {
+		const struct replica_place *p = &moves->v[i];
+
+		fprintf(is_note ? stderr : stdout,
+			"%s%s %s-%d on broker %d from %s to %s, %" PRId64 " records behind\n",
+			is_note ? "note: " : "", prefix, cli_z(cli, p->topic), p->partition,
+			p->broker, text_of_user_str(cli, p->dir), text_of_user_str(cli, p->future),
+			p->lag);
+	}
+}
+
 static int cmd_replicas_status(struct cli *cli)
 {
 	static const struct out_column status[] = {
@@ -533,6 +543,7 @@ static int cmd_replicas_status(struct cli *cli)
 		{ "ADDING", "adding", OUT_LEFT },         { "REMOVING", "removing", OUT_LEFT },
 		{ "ADDED IN SYNC", "in_sync", OUT_LEFT }, { "BEHIND", "behind", OUT_RIGHT },
 	};
+	struct replica_places dir_moves;
 	struct offsets at;
 	struct view_walk w;
 	int moving = 0;
@@ -545,8 +556,11 @@ static int cmd_replicas_status(struct cli *cli)
 	view_walk_init(&w, &v, NULL, 0);
 	while (view_walk_partition(&w))
 		moving += image_is_moving(w.partition);
+	dir_moves = replica_places_find_moving(cli, v.image);
+	print_dir_moves(cli, &dir_moves, "moving");
 	if (moving == 0 && out_is_for_people(cli)) {
-		puts("no reassignment is in progress");
+		if (dir_moves.n == 0)
+			puts("no reassignment is in progress");
 		goto out;
 	}
 	if (moving)
@@ -572,16 +586,31 @@ static void add_cancel(struct cli *cli, struct plan *plan, const struct view_wal
 	plan->v[plan->n - 1].old = p->replicas;
 }
 
-static bool is_named(const struct cli *cli, const struct view_walk *w)
+static bool is_named(const struct cli *cli, struct str topic, int32_t partition)
 {
 	char name[300];
 
-	snprintf(name, sizeof(name), "%.*s-%d", (int)w->topic->name.n, w->topic->name.at,
-		 w->number);
+	snprintf(name, sizeof(name), "%.*s-%d", (int)topic.n, topic.at, partition);
 	for (int i = 0; i < cli->n_args; i++)
 		if (strcmp(cli->args[i], name) == 0)
 			return true;
 	return cli->n_args == 0;
+}
+
+static int cancel_dir_moves(struct cli *cli, const struct view *v, int *n_cancelled)
+{
+	struct replica_places all = replica_places_find_moving(cli, v->image), named = { 0 };
+	bool is_dry = cli_switch(cli, "dry-run");
+	int code;
+
+	for (int i = 0; i < all.n; i++)
+		if (is_named(cli, all.v[i].topic, all.v[i].partition))
+			replica_places_add(cli, &named, &all.v[i]);
+	*n_cancelled = named.n;
+	if (!is_dry && (code = move_dirs_cancel(cli, v->image, &named)))
+		return code;
+	print_dir_moves(cli, &named, is_dry ? "would cancel the move of" : "cancelled the move of");
+	return CLI_OK;
 }
 
 static int cmd_replicas_cancel(struct cli *cli)
@@ -590,7 +619,7 @@ static int cmd_replicas_cancel(struct cli *cli)
 	struct view_walk w;
 	struct topic_partition tp;
 	struct view v;
-	int code;
+	int code, dirs_code, n_dir_moves;
 
 	for (int i = 0; i < cli->n_args; i++)
 		if (!cli_partition_arg(cli, cli->args[i], &tp))
@@ -599,25 +628,28 @@ static int cmd_replicas_cancel(struct cli *cli)
 		return code;
 	view_walk_init(&w, &v, NULL, 0);
 	while (view_walk_partition(&w))
-		if (image_is_moving(w.partition) && is_named(cli, &w))
+		if (image_is_moving(w.partition) && is_named(cli, w.topic->name, w.number))
 			add_cancel(cli, &plan, &w);
-	if (plan.n == 0)
-		code = nothing_to_do(cli, "no matching reassignment is in progress");
-	else
+	dirs_code = cancel_dir_moves(cli, &v, &n_dir_moves);
+	if (plan.n > 0)
 		code = carry_out(cli, &v, &plan, true);
+	else if (n_dir_moves == 0 || !out_is_for_people(cli))
+		code = nothing_to_do(cli, "no matching reassignment is in progress");
 	view_fini(&v);
-	return code;
+	return code ? code : dirs_code;
 }
 
 const struct cmd replicas_commands[] = {
-	{ "replicas status", "", 0, 0, "show the progress of partition reassignments", NULL,
+	{ "replicas status", "", 0, 0, "show the progress of partition reassignments",
+	  "Moves between the log directories of a broker are printed before the list, or on\n"
+	  "stderr if the output is for programs.",
 	  "weir replicas status -w",
 	  .json = "ReassignmentStatusList[partition:str replicas:[int] adding:[int] removing:[int] "
 		  "in_sync:[int] behind:int?]",
 	  .can_watch = true, .run = cmd_replicas_status },
 	{ "replicas reassign", "", 0, 0, "move replicas to other brokers",
 	  "Prints the old and new replicas, submits all reassignments at once and waits for them\n"
-	  "to finish. The log_dirs of a plan are honored: see weir brokers logdirs.",
+	  "to finish. That includes the moves to the log_dirs of a plan.",
 	  "weir replicas reassign --topics orders --to 1,2,4 --throttle 50MB/s\nweir replicas "
 	  "reassign --drain 3 --dry-run\nweir replicas reassign --plan plan.json",
 	  .json = JSON_REASSIGNMENTS, .run = cmd_replicas_reassign,
@@ -628,7 +660,7 @@ const struct cmd replicas_commands[] = {
 		     FLAGS_REASSIGN } },
 	{ "replicas cancel", "[TOPIC-PARTITION...]", 0, CLI_ARGS_MAX,
 	  "cancel reassignments that are in progress",
-	  "Without arguments, all reassignments are cancelled.",
+	  "Moves between log directories are cancelled too. Without arguments, all are.",
 	  "weir replicas cancel\nweir replicas cancel orders-2", .json = JSON_REASSIGNMENTS,
 	  .complete = COMPLETE_PARTITIONS, .run = cmd_replicas_cancel,
 	  .flags = { FLAGS_REASSIGN } },

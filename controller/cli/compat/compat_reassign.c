@@ -4,6 +4,7 @@
 #include "controller/cli/client/dispatch.h"
 #include "controller/cli/compat/compat.h"
 #include "controller/cli/model/placement/move.h"
+#include "controller/cli/base/out.h"
 #include "controller/cli/model/placement/move_dirs.h"
 
 #include <inttypes.h>
@@ -262,15 +263,66 @@ static void verify_one(const struct plan_item *p, const struct image_partition *
 	}
 }
 
+static void verify_place(struct cli *cli, const struct replica_place *p)
+{
+	const char *name = arena_printf(&cli->mem, "%s-%d", cli_z(cli, p->topic), p->partition).at;
+
+	if (replica_place_is_as_planned(p))
+		printf("Reassignment of replica %s-%d completed successfully.\n", name, p->broker);
+	else if (replica_place_is_moving_as_planned(p))
+		printf("Reassignment of replica %s-%d is still in progress.\n", name, p->broker);
+	else if (str_null(p->dir))
+		printf("Partition %s cannot be found in any live log directory on broker %d.\n",
+		       name, p->broker);
+	else if (str_null(p->future))
+		printf("Partition %s on broker %d is not being moved from log dir %s to %s.\n",
+		       name, p->broker, text_of_user_str(cli, p->dir),
+		       text_of_user_str(cli, p->planned));
+	else
+		printf("Partition %s on broker %d is being moved to log dir %s instead of %s.\n",
+		       name, p->broker, text_of_user_str(cli, p->future),
+		       text_of_user_str(cli, p->planned));
+}
+
 static int verify(struct cli *cli, struct view *v, struct plan *plan)
 {
+	struct replica_places places = replica_places_find_planned(cli, v->image, plan);
+	int n_moving = move_count(v->image, plan);
+
 	puts("Status of partition reassignment:");
 	for (int i = 0; i < plan->n; i++)
 		verify_one(&plan->v[i], now_of(v, &plan->v[i]));
+	for (int i = 0; i < places.n; i++) {
+		if (places.v[i].is_unknown)
+			dispatch_warn_silent(cli, places.v[i].broker);
+		verify_place(cli, &places.v[i]);
+		n_moving += replica_place_is_moving_as_planned(&places.v[i]);
+	}
 	putchar('\n');
-	if (move_count(v->image, plan) == 0)
+	if (n_moving == 0)
 		clear_throttles(cli, v, plan);
 	return CLI_OK;
+}
+
+static bool cancel_dir_moves(struct cli *cli, const struct view *v, const struct plan *plan)
+{
+	struct replica_places all = replica_places_find_planned(cli, v->image, plan),
+			      moving = { 0 };
+
+	for (int i = 0; i < all.n; i++)
+		if (all.v[i].is_unknown)
+			dispatch_warn_silent(cli, all.v[i].broker);
+		else if (!str_null(all.v[i].future))
+			replica_places_add(cli, &moving, &all.v[i]);
+	if (move_dirs_cancel(cli, v->image, &moving))
+		return false;
+	for (int i = 0; i < moving.n; i++)
+		printf("Successfully cancelled the move of replica %s-%d-%d to log dir %s.\n",
+		       cli_z(cli, moving.v[i].topic), moving.v[i].partition, moving.v[i].broker,
+		       text_of_user_str(cli, moving.v[i].future));
+	if (moving.n == 0)
+		fputs("None of the specified partition moves are active.", stdout);
+	return true;
 }
 
 static int cancel(struct cli *cli, struct view *v, struct plan *plan)
@@ -296,7 +348,8 @@ static int cancel(struct cli *cli, struct view *v, struct plan *plan)
 		       some.n == 1 ? "" : "s");
 		print_partitions(plan, active);
 	}
-	fputs("None of the specified partition moves are active.", stdout);
+	if (!cancel_dir_moves(cli, v, plan))
+		return CLI_FAILED;
 	clear_throttles(cli, v, plan);
 	return CLI_OK;
 }

@@ -2,12 +2,16 @@
  * those that it does not have yet, because the reassignment has only begun. */
 #include "controller/cli/model/placement/move_dirs.h"
 #include "common/wire/kerr.h"
+#include "controller/cli/base/out.h"
 #include "controller/cli/client/dispatch.h"
+#include "controller/cli/client/view.h"
 #include "kafka/alter_replica_log_dirs.h"
 
 #define ASK_MS 3000
 #define BEGIN_MS 10000 /* a new replica is there soon after it was asked for */
 #define AGAIN_MS 100
+#define POLL_MAX_MS 2000
+#define OPEN_MS 1000 /* up to 0.3.0, a broker lists a move only once it has opened the copy */
 enum { ALTER_VERSION = 2 };
 
 typedef struct alter_replica_log_dirs_request_dir ask_dir;
@@ -149,4 +153,118 @@ int move_dirs_begin(struct cli *cli, const struct image *im, const struct plan *
 	for (int32_t i = 0; !code && i < im->n_brokers; i++)
 		code = begin_broker(cli, im->brokers[i], plan);
 	return code;
+}
+
+int move_dirs_cancel(struct cli *cli, const struct image *im, const struct replica_places *moves)
+{
+	struct plan back = { .v = arena_must(&cli->mem, (size_t)(moves->n + 1) * sizeof(*back.v)) };
+
+	for (struct replica_place *p = moves->v; back.n < moves->n; p++)
+		back.v[back.n++] = (struct plan_item){ .topic = p->topic,
+						       .partition = p->partition,
+						       .replicas = { .v = { p->broker }, .n = 1 },
+						       .dirs = &p->dir };
+	return move_dirs_begin(cli, im, &back);
+}
+
+/* ---- the wait -------------------------------------------------------------------------------- */
+
+struct tally {
+	struct replica_places places;
+	int n_pending, n_failed;
+};
+
+/* The topic may have been deleted, or the replica moved to another broker. */
+static bool is_assigned(const struct image *im, const struct replica_place *p)
+{
+	const struct image_topic *t = image_topic_named(im, p->topic);
+	const struct image_partition *now = t ? image_partition(t, p->partition) : NULL;
+
+	return now && image_ids_has(&now->replicas, p->broker);
+}
+
+/* A broker that restarts resumes its moves, and lists a replica only once that is open. */
+static bool is_pending(const struct replica_place *p)
+{
+	return replica_place_is_moving_as_planned(p) || (str_null(p->dir) && !p->has_failed_dir);
+}
+
+static void report_failure(struct cli *cli, const struct replica_place *p)
+{
+	(void)cli_fail(cli, CLI_FAILED, "%s-%d on broker %d %s %s, and is not moving to %s",
+		       cli_z(cli, p->topic), p->partition, p->broker,
+		       str_null(p->future) ? "is in" : "moves to",
+		       str_null(p->dir)
+			       ? "a failed log directory"
+			       : text_of_user_str(cli, str_null(p->future) ? p->dir : p->future),
+		       text_of_user_str(cli, p->planned));
+}
+
+/* Keeps only the failures in t->places. */
+static int count_moves(struct cli *cli, const struct plan *plan, struct tally *t)
+{
+	struct view v;
+	int code = view_load(cli, &v);
+
+	if (code)
+		return cli_fail(
+			cli, code,
+			"stopped waiting, but the moves continue; see: weir replicas status -w");
+	*t = (struct tally){ .places = replica_places_find_planned(cli, v.image, plan) };
+	for (int i = 0; i < t->places.n; i++) {
+		const struct replica_place *p = &t->places.v[i];
+
+		if (replica_place_is_as_planned(p) || !is_assigned(v.image, p))
+			continue;
+		if (is_pending(p))
+			t->n_pending++;
+		else
+			t->places.v[t->n_failed++] = *p;
+	}
+	view_fini(&v);
+	return CLI_OK;
+}
+
+static bool names_dirs(const struct plan *plan)
+{
+	for (int i = 0; i < plan->n; i++)
+		if (plan->v[i].dirs)
+			return true;
+	return false;
+}
+
+int move_dirs_wait(struct cli *cli, const struct plan *plan, int64_t deadline_ms)
+{
+	struct arena_mark mark = arena_mark(&cli->mem);
+	int64_t began_ms = cli_now_ms();
+	struct tally t = { 0 };
+	int code;
+
+	if (!names_dirs(plan))
+		return CLI_OK;
+	for (;; arena_release(&cli->mem, mark)) {
+		int64_t waited_ms = cli_now_ms() - began_ms;
+
+		if ((code = count_moves(cli, plan, &t)))
+			return code;
+		if ((t.n_pending == 0 && (t.n_failed == 0 || waited_ms >= OPEN_MS)) ||
+		    cli_now_ms() >= deadline_ms)
+			break;
+		cli_sleep_ms(i64_min(AGAIN_MS + waited_ms / 10, POLL_MAX_MS));
+	}
+	for (int i = 0; i < t.n_failed; i++)
+		report_failure(cli, &t.places.v[i]);
+	if (t.n_pending > 0)
+		return cli_fail(cli, CLI_UNREACHABLE,
+				"%d of %d replicas have not reached their log directories in time; "
+				"the moves continue: weir replicas status -w, weir replicas cancel",
+				t.n_pending, t.places.n);
+	if (t.n_failed > 0)
+		return cli_fail(
+			cli, t.n_failed < t.places.n ? CLI_PARTLY : CLI_FAILED,
+			"%d of %d replicas did not reach their log directories: the move was "
+			"cancelled, or a directory lacks space or has failed; see: weir "
+			"brokers logdirs, and the broker's log",
+			t.n_failed, t.places.n);
+	return CLI_OK;
 }
