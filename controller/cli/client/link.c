@@ -99,6 +99,12 @@ static int check_status(struct cli *cli, const Weir__Response *response, const c
 			     "%s", what);
 }
 
+/* The node was killed, or it is a broker that stops or has lost its controller. */
+static bool is_interrupted(enum err e, Weir__Response *const *response)
+{
+	return e ? e == ERR_CLOSED : (*response)->status->code == KERR_NETWORK_EXCEPTION;
+}
+
 /* CLI_OK: there is an answer, which may be a refusal. */
 static int call(struct cli *cli, enum metadata_need need, const Weir__Request *request,
 		const char *what, Weir__Response **out)
@@ -129,9 +135,9 @@ static int call(struct cli *cli, enum metadata_need need, const Weir__Request *r
 			continue;
 		}
 		e = ask_link(cli, request, deadline_ms, out);
-		if (e == ERR_CLOSED && is_look(request) &&
+		if (is_look(request) && is_interrupted(e, out) &&
 		    cli_now_ms() < began_ms + cli->timeout_ms) {
-			drop_link(cli); /* killed: another one may know as much */
+			drop_link(cli); /* another node may know as much */
 			continue;
 		}
 		if (e)
