@@ -8,7 +8,7 @@
 #include "broker/shard/base/shard.h"
 #include "common/base/log.h"
 
-/* A connection that has survived a cut delivers the missed metadata without a new registration. */
+/* The first messages after a cut or a pause may be old ones, with the missed metadata behind them. */
 #define CATCH_UP_MS 3000
 
 static int64_t clock_error_ms(struct env *env)
@@ -83,10 +83,14 @@ void agreement_note_registration(struct broker *b, int64_t metadata_end)
 	atomic_store(&b->agreement.metadata_end, metadata_end);
 }
 
-void agreement_note_isolation(struct broker *b, bool is_isolated)
+void agreement_note_contact(struct broker *b, int64_t lease_ms)
 {
-	atomic_store(&b->agreement.doubted_until_ms,
-		     is_isolated ? INT64_MAX : env_mono_ms(b->shards[0]->env) + CATCH_UP_MS);
+	struct agreement *a = &b->agreement;
+	int64_t now_ms = env_mono_ms(b->shards[0]->env), until_ms = atomic_load(&a->until_ms);
+
+	if (until_ms > 0 && now_ms > until_ms)
+		atomic_store(&a->from_ms, now_ms + CATCH_UP_MS);
+	atomic_store(&a->until_ms, now_ms + lease_ms);
 }
 
 /* An image with this broker's registration has the settings of all that registered before it, and
@@ -95,12 +99,13 @@ void agreement_note_isolation(struct broker *b, bool is_isolated)
 static bool confirms_settings(const struct shard *s)
 {
 	const struct agreement *a = &s->broker->agreement;
+	int64_t now_ms = env_mono_ms(s->env);
 	const struct image_broker *self =
 		s->image ? image_broker(s->image, s->broker->conf->node_id) : NULL;
 
 	return self && (!self->is_fenced || self->is_held) &&
 	       s->image->offset >= atomic_load(&a->metadata_end) &&
-	       env_mono_ms(s->env) >= atomic_load(&a->doubted_until_ms);
+	       now_ms <= atomic_load(&a->until_ms) && now_ms >= atomic_load(&a->from_ms);
 }
 
 unsigned agreement_evidence(const struct partition *p)

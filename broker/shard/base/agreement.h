@@ -26,7 +26,7 @@ struct agreement { /* shard 0 writes it */
 	_Atomic int source; /* enum time_source */
 	bool is_far;        /* as the log said last */
 	_Atomic int64_t metadata_end;     /* the controller's, at the last registration */
-	_Atomic int64_t doubted_until_ms; /* monotonic: the settings, after an isolation */
+	_Atomic int64_t from_ms, until_ms; /* monotonic: the settings count in between */
 };
 
 /* On shard 0, with the response to a heartbeat; NULL: the controller compares no clocks. */
@@ -34,7 +34,9 @@ void agreement_take_time(struct broker *, const Weir__ClusterTime *);
 bool agreement_confirms_clock(const struct broker *, int shard);
 /* On shard 0. */
 void agreement_note_registration(struct broker *, int64_t metadata_end);
-void agreement_note_isolation(struct broker *, bool is_isolated);
+/* The cluster was heard, and the settings count for lease_ms.  A lease also ends for a process that
+ * was paused, before any of its timers runs. */
+void agreement_note_contact(struct broker *, int64_t lease_ms);
 /* What this broker's options file says. */
 struct retention_conf agreement_own_retention(const struct broker *);
 /* EVIDENCE_AGREED_CLOCK and EVIDENCE_AGREED_CONFIG (discard_rule.h), as far as they hold. */

@@ -14,6 +14,7 @@
 #define PROBE_TICKS 3    /* longer than the long poll of an idle follower */
 #define ISOLATED_TICKS 8 /* the probes get one second; the controller has elected by then */
 #define ROUND_TICKS 10   /* then the probes start over, on new connections */
+#define LEASE_BEATS 4    /* without a response, until the checks start */
 #define PROBES_MAX 8     /* per round; a larger cluster is probed in turns */
 #define DESCRIBE_VERSION 2
 #define RESPONSE_BYTES_MAX (16 << 20)
@@ -80,7 +81,7 @@ static int64_t count_follower_fetches(const struct broker *b)
 
 void isolation_start_checks(struct isolation *iso)
 {
-	if (iso->tick.set || !iso->zero->broker->conf->isolation_enable)
+	if (iso->tick.set)
 		return;
 	iso->follower_fetches = count_follower_fetches(iso->zero->broker);
 	timer_after_ms(iso->zero->env, &iso->tick, TICK_MS);
@@ -105,18 +106,20 @@ static void on_tick(void *arg)
 	else if (++iso->quiet_ticks % (ROUND_TICKS + iso->extra_ticks) == PROBE_TICKS)
 		start_probes(iso);
 	else if (iso->quiet_ticks >= ISOLATED_TICKS + iso->extra_ticks &&
-		 !atomic_load(&s->broker->is_isolated))
+		 s->broker->conf->isolation_enable && !atomic_load(&s->broker->is_isolated))
 		isolate_broker(s->broker);
 }
 
 static void note_contact(struct isolation *iso)
 {
+	struct broker *b = iso->zero->broker;
+
 	end_probes(iso);
 	iso->quiet_ticks = 0;
-	if (!atomic_exchange(&iso->zero->broker->is_isolated, false))
-		return;
-	agreement_note_isolation(iso->zero->broker, false);
-	log_info("broker", "no longer cut off from the cluster: serving clients");
+	agreement_note_contact(b, (int64_t)LEASE_BEATS * b->conf->heartbeat_ms +
+					  (ISOLATED_TICKS + iso->extra_ticks) * TICK_MS);
+	if (atomic_exchange(&b->is_isolated, false))
+		log_info("broker", "no longer cut off from the cluster: serving clients");
 }
 
 static void start_probes(struct isolation *iso)
@@ -201,7 +204,6 @@ static void isolate_broker(struct broker *b)
 	log_warn("broker",
 		 "cut off from the cluster: closing client connections until it is reachable");
 	atomic_store(&b->is_isolated, true);
-	agreement_note_isolation(b, true);
 	for (int i = 0; i < b->n_shards; i++) {
 		struct isolation_mail *m = mem_alloc(sizeof(*m));
 

@@ -12,8 +12,9 @@
  *   - all probed brokers refuse or close the connection: the network works, and they are down;
  *   - its metadata has no other unfenced broker, so it can have no successor.
  *
- * Writes are safe whatever the verdict: acks=all needs the followers in any case.  An isolated
- * broker also suspends retention and compaction, whose settings may have changed (agreement.h).
+ * Writes are safe whatever the verdict: acks=all needs the followers in any case.  Each contact
+ * also renews the lease for retention and compaction (agreement.h), so the checks run even with
+ * broker.isolation.enable=false.
  * Everything here runs on shard 0. */
 #pragma once
 #include "broker/shard/base/shard.h"

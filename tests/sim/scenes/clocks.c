@@ -214,12 +214,22 @@ static void a_shorter_retention_waits_for_the_last_file(struct stage *s)
 /* X would pass its log start on to the others once it leads again. */
 static void a_cut_off_broker_suspends_retention(struct stage *s)
 {
+	enum { CUT, CUT_AND_SERVING, PAUSED };
+
+	s->has_reached_step = s->step < PAUSED;
 	open_with_record(s, (struct staging){ .retention_ms = 8000 });
-	isolate(s, X);
+	if (s->step == CUT_AND_SERVING)
+		restart_with(s, X, "broker.isolation.enable=false");
+	if (s->step == PAUSED)
+		pause_node(s, X);
+	else
+		isolate(s, X);
 	pass_ms(s, 4000);
 	set_topic_config(s, "retention.ms", "3600000");
 	s->topic->retention_ms = HOUR_MS;
 	pass_ms(s, 8000);
+	if (s->step == PAUSED)
+		resume_node(s, X);
 	mend_all(s);
 	lead_by_x(s);
 	pass_ms(s, 4000);
