@@ -139,7 +139,7 @@ def leaders_that_cannot_move_are_named():
         c.weir("topics", "create", "t", "--replicas", "1,2", "--replicas", "1,3")
         c.kill(3)
         c.wait_isr("t", [1], 1)
-        for flags, code in (["--dry-run"], 0), ([], 4), ([], 1):
+        for flags, code in (["--dry-run"], 4), ([], 4), ([], 1):
             done = c.weir("leaders", "move", "--from", "1", *flags, check=False)
             expect(done.returncode == code and "t-1 keeps its leader: no other replica is in sync" in done.stderr
                    and "t-0" not in done.stderr, f"{done.returncode} instead of {code}: {done.stderr}")

@@ -10,6 +10,7 @@ import struct
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
@@ -257,6 +258,38 @@ def commands_wait_for_list_and_cancel_a_move():
         expect_eq(where(c, 1, "t"), {("t", 0, False): other}, "the replica when the command has ended")
         expect("replica t-0-1 completed successfully" in run_kafka_tool(c, plan, "--verify").stdout, "the last verdict")
         expect_eq(c.weir("replicas", "status").stdout, "no reassignment is in progress\n", "the last status")
+
+
+@test
+def commands_report_a_move_that_is_overtaken_or_out_of_reach():
+    with Cluster(2) as c, ThreadPoolExecutor(1) as pool:
+        dirs = two_dirs(c)[1]
+        set_config(c, BROKER, "1", replica_alter_log_dirs_io_max_bytes_per_second=1000)
+
+        def begin_move():
+            c.create("t", [[1]], min_insync_replicas=1)
+            for _ in range(10):
+                produce(c, "t", data=b"x" * 200000 + b"\n")
+            command = pool.submit(c.weir, "replicas", "reassign", "--plan", write_plan(c, find_other_dir(c, dirs)),
+                                  "--throttle", "1MB/s", check=False, timeout=120)
+            wait_for(lambda: ("t", 0, True) in where(c, 1), 30, "the move to begin")
+            return command
+
+        command = begin_move()
+        c.weir("topics", "delete", "t", "--yes")
+        said = command.result().stderr
+        expect("were deleted before" in said and "--throttle does not limit" in said, said)
+        command = begin_move()
+        c.kill(1)
+        wait_for(lambda: c.json("brokers", "describe", "1", check=False)["state"] == "fenced", 30, "broker 1 to be fenced")
+        for verb in "status", "cancel":
+            said = c.weir("replicas", verb).stderr
+            expect("broker 1 may have moves" in said, f"{verb}: {said}")
+        c.restart(1)
+        c.restart(1)    # a clean stop, while the command reads the metadata through this broker
+        c.weir("replicas", "reassign", "--topics", "t", "--to", "2")
+        done = command.result()
+        expect(done.returncode == 1 and "done" not in done.stdout, done.stdout + done.stderr)
 
 
 @contextlib.contextmanager

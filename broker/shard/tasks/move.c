@@ -589,7 +589,8 @@ static bool abort_for_target(struct move *m)
 		log_error("move", "the destination directory lacks the space for the replica",
 			  F_Z("partition", m->p->dir_name), F_Z("path", m->future.path),
 			  F_I64("bytes_to_copy", i64_max(bytes, 0)),
-			  F_I64("free_bytes", atomic_load(&dirs->v[m->dir].free_bytes)));
+			  F_I64("free_bytes", atomic_load(&dirs->v[m->dir].free_bytes)),
+			  F_I64("log.dir.free.bytes.min", m->shard->dynamic.free_bytes_min));
 	else
 		return false;
 	move_end(m->p);

@@ -360,13 +360,13 @@ static int report_kept_leaders(struct cli *cli, const struct view *v, const stru
 	}
 	if (n_kept > KEPT_SHOWN_MAX)
 		fprintf(stderr, "warning: %d more keep their leader\n", n_kept - KEPT_SHOWN_MAX);
-	if (n_failed == 0 || cli_switch(cli, "dry-run"))
+	if (n_failed == 0)
 		return CLI_OK;
-	return cli_fail(
-		cli, plan->n > 0 ? CLI_PARTLY : CLI_FAILED,
-		"broker %d still leads %d of the replicated partitions; for the cause, see: "
-		"weir cluster health",
-		id, n_failed);
+	return cli_fail(cli, plan->n > 0 ? CLI_PARTLY : CLI_FAILED,
+			"broker %d remains the leader of %d of the replicated partitions; for the "
+			"cause, see: "
+			"weir cluster health",
+			id, n_failed);
 }
 
 int cmd_leaders_move(struct cli *cli)

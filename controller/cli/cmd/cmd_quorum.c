@@ -273,7 +273,8 @@ static int change(struct cli *cli, const Weir__Request *request, const char *wha
 	if (response->status->message) /* nothing was to be done */
 		done = response->status->message;
 	if (out_is_for_people(cli)) {
-		printf("controller %s %s\n", who, done);
+		printf("%s%s %s\n", cli->n_args > 0 ? "controller " : "",
+		       cli->n_args > 0 ? who : "the most up-to-date controller", done);
 		return CLI_OK;
 	}
 	out_begin(&o, cli, "QuorumChangeList", columns, ARRAY_LEN(columns));

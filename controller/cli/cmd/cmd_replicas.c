@@ -473,6 +473,11 @@ static int carry_out(struct cli *cli, const struct view *v, struct plan *plan, b
 	plan_sort(plan);
 	if (plan->n == 0)
 		return nothing_to_do(cli, "nothing to move: the replicas are already in place");
+	if (plan->rate > 0 && move_dirs_are_planned(plan))
+		fputs("warning: --throttle does not limit moves between log directories; the "
+		      "broker "
+		      "config replica.alter.log.dirs.io.max.bytes.per.second does\n",
+		      stderr);
 	if (!cancel && !cli_flag(cli, "saved"))
 		plan_warn_of_space(cli, v, plan);
 	if (cli_switch(cli, "dry-run"))

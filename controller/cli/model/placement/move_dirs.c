@@ -1,6 +1,9 @@
 /* move_dirs.c - see move_dirs.h.  A broker is asked for all its replicas at once, and again for
  * those that it does not have yet, because the reassignment has only begun. */
 #include "controller/cli/model/placement/move_dirs.h"
+
+#include <stdio.h>
+
 #include "common/wire/kerr.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/dispatch.h"
@@ -58,6 +61,9 @@ static int check_broker(struct cli *cli, const struct image_broker *b, const str
 			cli, CLI_UNREACHABLE,
 			"the plan names directories of broker %d, which does not respond: %s",
 			b->id, err_text(e));
+	if (dirs.error_code != KERR_NONE)
+		return cli_fail_code(cli, dirs.error_code, str_of(kerr_text(dirs.error_code)),
+				     "describe the log directories of broker %d", b->id);
 	for (at = 0; !str_null(dir = next(plan, b->id, &at, &i));)
 		if (!has_dir(&dirs, dir))
 			return cli_fail(cli, CLI_USAGE,
@@ -132,16 +138,15 @@ static int begin_broker(struct cli *cli, const struct image_broker *b, const str
 	for (;; cli_sleep_ms(AGAIN_MS)) {
 		if ((e = cluster_request(cli, b->id, call, ASK_MS)))
 			return cli_fail(cli, CLI_UNREACHABLE,
-					"broker %d: its replicas are moving, but not into the "
-					"directories of the plan: %s",
+					"broker %d may not have changed the log directories of its "
+					"replicas: %s",
 					b->id, err_text(e));
 		code = worst(&out);
 		if (code == KERR_NONE)
 			return CLI_OK;
 		if (code != KERR_REPLICA_NOT_AVAILABLE || cli_now_ms() >= deadline_ms)
 			return cli_fail_code(cli, (int)code, str_of(kerr_text(code)),
-					     "broker %d: its replicas are moving, but not all into "
-					     "the directories of the plan; run the same plan again",
+					     "change the log directory of a replica on broker %d",
 					     b->id);
 	}
 }
@@ -171,17 +176,8 @@ int move_dirs_cancel(struct cli *cli, const struct image *im, const struct repli
 
 struct tally {
 	struct replica_places places;
-	int n_pending, n_failed;
+	int n_pending, n_failed, n_deleted;
 };
-
-/* The topic may have been deleted, or the replica moved to another broker. */
-static bool is_assigned(const struct image *im, const struct replica_place *p)
-{
-	const struct image_topic *t = image_topic_named(im, p->topic);
-	const struct image_partition *now = t ? image_partition(t, p->partition) : NULL;
-
-	return now && image_ids_has(&now->replicas, p->broker);
-}
 
 /* A broker that restarts resumes its moves, and lists a replica only once that is open. */
 static bool is_pending(const struct replica_place *p)
@@ -191,12 +187,14 @@ static bool is_pending(const struct replica_place *p)
 
 static void report_failure(struct cli *cli, const struct replica_place *p)
 {
-	(void)cli_fail(cli, CLI_FAILED, "%s-%d on broker %d %s %s, and is not moving to %s",
-		       cli_z(cli, p->topic), p->partition, p->broker,
-		       str_null(p->future) ? "is in" : "moves to",
-		       str_null(p->dir)
-			       ? "a failed log directory"
-			       : text_of_user_str(cli, str_null(p->future) ? p->dir : p->future),
+	const char *state = "is in a failed log directory, or was moved to another broker";
+
+	if (!str_null(p->future))
+		state = arena_printf(&cli->mem, "moves to %s", text_of_user_str(cli, p->future)).at;
+	else if (!str_null(p->dir))
+		state = arena_printf(&cli->mem, "is in %s", text_of_user_str(cli, p->dir)).at;
+	(void)cli_fail(cli, CLI_FAILED, "%s-%d on broker %d %s, and is not moving to %s",
+		       cli_z(cli, p->topic), p->partition, p->broker, state,
 		       text_of_user_str(cli, p->planned));
 }
 
@@ -213,10 +211,15 @@ static int count_moves(struct cli *cli, const struct plan *plan, struct tally *t
 	*t = (struct tally){ .places = replica_places_find_planned(cli, v.image, plan) };
 	for (int i = 0; i < t->places.n; i++) {
 		const struct replica_place *p = &t->places.v[i];
+		const struct image_topic *topic = image_topic_named(v.image, p->topic);
+		const struct image_partition *now =
+			topic ? image_partition(topic, p->partition) : NULL;
 
-		if (replica_place_is_as_planned(p) || !is_assigned(v.image, p))
+		if (replica_place_is_as_planned(p))
 			continue;
-		if (is_pending(p))
+		if (!now)
+			t->n_deleted++;
+		else if (image_ids_has(&now->replicas, p->broker) && is_pending(p))
 			t->n_pending++;
 		else
 			t->places.v[t->n_failed++] = *p;
@@ -225,7 +228,7 @@ static int count_moves(struct cli *cli, const struct plan *plan, struct tally *t
 	return CLI_OK;
 }
 
-static bool names_dirs(const struct plan *plan)
+bool move_dirs_are_planned(const struct plan *plan)
 {
 	for (int i = 0; i < plan->n; i++)
 		if (plan->v[i].dirs)
@@ -240,7 +243,7 @@ int move_dirs_wait(struct cli *cli, const struct plan *plan, int64_t deadline_ms
 	struct tally t = { 0 };
 	int code;
 
-	if (!names_dirs(plan))
+	if (!move_dirs_are_planned(plan))
 		return CLI_OK;
 	for (;; arena_release(&cli->mem, mark)) {
 		int64_t waited_ms = cli_now_ms() - began_ms;
@@ -252,6 +255,11 @@ int move_dirs_wait(struct cli *cli, const struct plan *plan, int64_t deadline_ms
 			break;
 		cli_sleep_ms(i64_min(AGAIN_MS + waited_ms / 10, POLL_MAX_MS));
 	}
+	if (t.n_deleted > 0)
+		fprintf(stderr,
+			"note: %d of %d replicas were deleted before they had reached their log "
+			"directories\n",
+			t.n_deleted, t.places.n);
 	for (int i = 0; i < t.n_failed; i++)
 		report_failure(cli, &t.places.v[i]);
 	if (t.n_pending > 0)

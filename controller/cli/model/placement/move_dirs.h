@@ -2,6 +2,7 @@
 #pragma once
 #include "controller/cli/model/placement/replica_places.h"
 
+bool move_dirs_are_planned(const struct plan *);
 /* Is each of them a directory of its broker?  An exit code; asks nothing when none is named. */
 must_check int move_dirs_check(struct cli *, const struct image *, const struct plan *);
 /* Sends the replicas there, once they exist; they are copied while they serve.  An exit code. */

@@ -1,8 +1,10 @@
 /* replica_places.c - see replica_places.h. */
 #include "controller/cli/model/placement/replica_places.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "common/wire/kerr.h"
 #include "controller/cli/model/broker_dirs.h"
 
 typedef struct describe_log_dirs_response_result dir_result;
@@ -65,10 +67,10 @@ static void fill_places(struct replica_place *v, size_t n,
 	}
 }
 
-static bool describe_dirs(struct cli *cli, const struct image_broker *b,
-			  struct describe_log_dirs_response *out)
+static enum kerr describe_dirs(struct cli *cli, const struct image_broker *b,
+			       struct describe_log_dirs_response *out)
 {
-	return broker_dirs_ask(cli, b, out) == ERR_OK && out->error_code == 0 && out->n_results > 0;
+	return broker_dirs_ask(cli, b, out) ? KERR_NETWORK_EXCEPTION : (enum kerr)out->error_code;
 }
 
 static void add_planned(struct cli *cli, struct replica_places *all, const struct plan_item *item,
@@ -100,14 +102,15 @@ struct replica_places replica_places_find_planned(struct cli *cli, const struct 
 
 		for (int i = 0; i < plan->n; i++)
 			add_planned(cli, &all, &plan->v[i], im->brokers[b]->id);
-		if (all.n > first && describe_dirs(cli, im->brokers[b], &dirs))
+		if (all.n > first && describe_dirs(cli, im->brokers[b], &dirs) == KERR_NONE)
 			fill_places(all.v + first, (size_t)(all.n - first), &dirs);
 	}
 	return all;
 }
 
-static void add_futures(struct cli *cli, struct replica_places *all, const dir_result *d,
-			int32_t broker)
+/* The image lacks the topics that the caller may not describe. */
+static void add_futures(struct cli *cli, const struct image *im, struct replica_places *all,
+			const dir_result *d, int32_t broker)
 {
 	for (const topic_result *t = d->topics; t && t < d->topics + d->n_topics; t++)
 		for (int32_t i = 0; i < t->n_partitions; i++) {
@@ -115,7 +118,7 @@ static void add_futures(struct cli *cli, struct replica_places *all, const dir_r
 						   .partition = t->partitions[i].partition_index,
 						   .broker = broker };
 
-			if (t->partitions[i].is_future_key)
+			if (t->partitions[i].is_future_key && image_topic_named(im, t->name))
 				replica_places_add(cli, all, &p);
 		}
 }
@@ -128,15 +131,20 @@ struct replica_places replica_places_find_moving(struct cli *cli, const struct i
 		const struct image_broker *b = im->brokers[i];
 		struct describe_log_dirs_response dirs;
 		int first = all.n;
+		enum kerr e;
 
-		if (b->n_log_dirs < 2 || !image_broker_active(im, b->id))
+		if (b->n_log_dirs < 2)
 			continue;
-		if (!describe_dirs(cli, b, &dirs)) {
-			dispatch_warn_silent(cli, b->id);
+		if ((e = describe_dirs(cli, b, &dirs)) != KERR_NONE) {
+			fprintf(stderr,
+				"warning: broker %d may have moves between its log directories, "
+				"which are left out: %s\n",
+				b->id,
+				e == KERR_NETWORK_EXCEPTION ? "it does not respond" : kerr_text(e));
 			continue;
 		}
 		for (int32_t d = 0; d < dirs.n_results; d++)
-			add_futures(cli, &all, &dirs.results[d], b->id);
+			add_futures(cli, im, &all, &dirs.results[d], b->id);
 		if (all.n > first)
 			fill_places(all.v + first, (size_t)(all.n - first), &dirs);
 	}
