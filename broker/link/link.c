@@ -617,8 +617,12 @@ static void heartbeat_answer(struct ctllink *l, const Weir__HeartbeatAnswer *a)
 			send_register(l);
 		return;
 	}
-	if (!a->has_code)
+	if (!a->has_code) {
+		agreement_log_suspension(l->broker);
+		agreement_renew_lease(l->broker, &l->broker->agreement.of_controller,
+				      isolation_get_lease_ms(l->isolation));
 		agreement_take_time(l->broker, a->time);
+	}
 	if (a->has_default_partitions)
 		take_topic_defaults(l->broker, a->default_partitions,
 				    a->default_replication_factor);

@@ -4,11 +4,13 @@
 #include <stdatomic.h>
 
 #include "broker/core/partition/discard_rule.h"
+#include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 #include "common/base/log.h"
+#include "common/meta/topic_names.h"
 
-/* The first messages after a cut or a pause may be old ones, with the missed metadata behind them. */
+/* The first messages after a cut or a pause may be old, with the missed metadata behind them. */
 #define CATCH_UP_MS 3000
 
 static int64_t clock_error_ms(struct env *env)
@@ -83,35 +85,64 @@ void agreement_note_registration(struct broker *b, int64_t metadata_end)
 	atomic_store(&b->agreement.metadata_end, metadata_end);
 }
 
-void agreement_note_contact(struct broker *b, int64_t lease_ms)
+void agreement_renew_lease(struct broker *b, struct settings_lease *l, int64_t lease_ms)
 {
-	struct agreement *a = &b->agreement;
-	int64_t now_ms = env_mono_ms(b->shards[0]->env), until_ms = atomic_load(&a->until_ms);
+	int64_t now_ms = env_mono_ms(b->shards[0]->env), until_ms = atomic_load(&l->until_ms);
 
 	if (until_ms > 0 && now_ms > until_ms)
-		atomic_store(&a->from_ms, now_ms + CATCH_UP_MS);
-	atomic_store(&a->until_ms, now_ms + lease_ms);
+		atomic_store(&l->from_ms, now_ms + CATCH_UP_MS);
+	atomic_store(&l->until_ms, now_ms + lease_ms);
 }
 
 /* An image with this broker's registration has the settings of all that registered before it, and
  * the partition's configs are the most lenient of these.  A broker that an operator holds fenced
  * keeps receiving the metadata. */
-static bool confirms_settings(const struct shard *s)
+static bool confirms_settings(const struct shard *s, const struct settings_lease *l)
 {
-	const struct agreement *a = &s->broker->agreement;
-	int64_t now_ms = env_mono_ms(s->env);
 	const struct image_broker *self =
 		s->image ? image_broker(s->image, s->broker->conf->node_id) : NULL;
+	int64_t now_ms = env_mono_ms(s->env);
 
 	return self && (!self->is_fenced || self->is_held) &&
-	       s->image->offset >= atomic_load(&a->metadata_end) &&
-	       now_ms <= atomic_load(&a->until_ms) && now_ms >= atomic_load(&a->from_ms);
+	       s->image->offset >= atomic_load(&s->broker->agreement.metadata_end) &&
+	       now_ms <= atomic_load(&l->until_ms) && now_ms >= atomic_load(&l->from_ms);
+}
+
+bool agreement_confirms_settings(const struct shard *s)
+{
+	return confirms_settings(s, &s->broker->agreement.of_controller);
+}
+
+void agreement_log_suspension(struct broker *b)
+{
+	struct agreement *a = &b->agreement;
+	const struct shard *s = b->shards[0];
+	int64_t until_ms = atomic_load(&a->of_controller.until_ms);
+
+	if (!a->is_suspended && until_ms > 0 && env_mono_ms(s->env) > until_ms) {
+		a->is_suspended = true;
+		log_info("retention",
+			 "retention, compaction and the trash's expiry are suspended until a "
+			 "controller confirms their settings, or a disk is short of space");
+	} else if (a->is_suspended && agreement_confirms_settings(s)) {
+		a->is_suspended = false;
+		log_info("retention", "retention, compaction and the trash's expiry have resumed");
+	}
+}
+
+/* Commits keep arriving, and a coordinator has to read all that compaction has left. */
+static bool must_stay_bounded(const struct partition *p)
+{
+	return topic_name_internal(p->topic) || dirs_is_filling(p->shard->broker->dirs, p->dir);
 }
 
 unsigned agreement_evidence(const struct partition *p)
 {
 	const struct shard *s = p->shard;
+	bool has_settings =
+		agreement_confirms_settings(s) ||
+		(confirms_settings(s, &s->broker->agreement.of_cluster) && must_stay_bounded(p));
 
 	return (agreement_confirms_clock(s->broker, s->id) ? EVIDENCE_AGREED_CLOCK : 0) |
-	       (confirms_settings(s) ? EVIDENCE_AGREED_CONFIG : 0);
+	       (has_settings ? EVIDENCE_AGREED_CONFIG : 0);
 }

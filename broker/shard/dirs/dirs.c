@@ -11,6 +11,7 @@
 #include "broker/shard/dirs/dir_journal.h"
 #include "common/base/crc32c.h"
 #include "common/base/log.h"
+#include "common/meta/health/findings.h"
 
 void dirs_free(struct dirs *d)
 {
@@ -257,6 +258,14 @@ bool dirs_is_stalled(const struct dirs *d, int dir)
 bool dirs_is_full(const struct dirs *d, int dir)
 {
 	return atomic_load(&d->v[dir].is_full);
+}
+
+bool dirs_is_filling(const struct dirs *d, int dir)
+{
+	return dir >= 0 &&
+	       (dirs_is_full(d, dir) ||
+		atomic_load(&d->v[dir].free_bytes) <
+			atomic_load(&d->v[dir].total_bytes) / 100 * (100 - DISK_FILLING_PERCENT));
 }
 
 bool dirs_set_full(struct dirs *d, int dir, bool is_full)

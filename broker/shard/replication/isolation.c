@@ -70,6 +70,12 @@ void isolation_set_allowance(struct isolation *iso, int64_t ms)
 	iso->extra_ticks = ms / TICK_MS;
 }
 
+int64_t isolation_get_lease_ms(const struct isolation *iso)
+{
+	return (int64_t)LEASE_BEATS * iso->zero->broker->conf->heartbeat_ms +
+	       (ISOLATED_TICKS + iso->extra_ticks) * TICK_MS;
+}
+
 static int64_t count_follower_fetches(const struct broker *b)
 {
 	int64_t n = 0;
@@ -100,6 +106,7 @@ static void on_tick(void *arg)
 	int64_t fetches_before = iso->follower_fetches;
 
 	timer_after_ms(s->env, &iso->tick, TICK_MS);
+	agreement_log_suspension(s->broker);
 	iso->follower_fetches = count_follower_fetches(s->broker);
 	if (!s->image || iso->follower_fetches != fetches_before)
 		note_contact(iso);
@@ -116,8 +123,7 @@ static void note_contact(struct isolation *iso)
 
 	end_probes(iso);
 	iso->quiet_ticks = 0;
-	agreement_note_contact(b, (int64_t)LEASE_BEATS * b->conf->heartbeat_ms +
-					  (ISOLATED_TICKS + iso->extra_ticks) * TICK_MS);
+	agreement_renew_lease(b, &b->agreement.of_cluster, isolation_get_lease_ms(iso));
 	if (atomic_exchange(&b->is_isolated, false))
 		log_info("broker", "no longer cut off from the cluster: serving clients");
 }

@@ -13,7 +13,7 @@
  *   - its metadata has no other unfenced broker, so it can have no successor.
  *
  * Writes are safe whatever the verdict: acks=all needs the followers in any case.  Each contact
- * also renews the lease for retention and compaction (agreement.h), so the checks run even with
+ * also renews a lease for retention and compaction (agreement.h), so the checks run even with
  * broker.isolation.enable=false.
  * Everything here runs on shard 0. */
 #pragma once
@@ -28,3 +28,5 @@ void isolation_start_checks(struct isolation *);
 void isolation_stop_checks(struct isolation *);
 /* Gives the probes so much more time, because connecting is slow on this network. */
 void isolation_set_allowance(struct isolation *, int64_t ms);
+/* How long after its last contact a broker counts as cut off. */
+int64_t isolation_get_lease_ms(const struct isolation *);

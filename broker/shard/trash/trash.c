@@ -65,7 +65,8 @@ struct trash_dir {
 	/* The job's, while there is one. */
 	struct operation *operation; /* NULL: it only expires */
 	struct trash_index index;
-	int64_t expires_ms; /* of the next entry */
+	int64_t expires_ms; /* of the next entry; 0: not known */
+	bool may_expire;    /* for the job: log.trash.retention.ms is confirmed (agreement.h) */
 	int64_t measure_ms; /* when the entries are measured next; 0: never */
 	bool has_trims;
 	int64_t trim_evicted_ms; /* a repeated one, before its time; 0: never */
@@ -217,13 +218,19 @@ static bool is_measurement_due(const struct trash *t, int dir)
 	return t->dirs[dir].measure_ms != 0 && t->dirs[dir].measure_ms <= env_mono_ms(t->env);
 }
 
+static bool is_expiry_due(const struct trash *t, const struct trash_dir *d)
+{
+	return d->expires_ms == 0 || (d->expires_ms <= env_mono_ms(t->env) &&
+				      agreement_confirms_settings(t->broker->shards[0]));
+}
+
 static bool has_work(const struct trash *t, int dir)
 {
 	const struct trash_dir *d = &t->dirs[dir];
 
 	return atomic_load(&d->has_changed) ||
 	       (d->expires_ms != TRASH_NEVER &&
-		(d->expires_ms <= env_mono_ms(t->env) || trash_is_short(t->broker, dir, 0) ||
+		(is_expiry_due(t, d) || trash_is_short(t->broker, dir, 0) ||
 		 (d->has_trims && trash_is_short_for_trims(t->broker, dir)) ||
 		 is_measurement_due(t, dir) ||
 		 d->floor_ms != trash_retention_get_floor(t->broker->shards[0])));
@@ -233,6 +240,7 @@ static void submit_job(struct trash_dir *d, struct operation *op)
 {
 	d->operation = op;
 	d->floor_ms = trash_retention_get_floor(d->trash->broker->shards[0]);
+	d->may_expire = agreement_confirms_settings(d->trash->broker->shards[0]);
 	d->is_busy = true;
 	env_submit(d->trash->env, &d->job);
 }
@@ -558,7 +566,7 @@ static void expire_dir(struct trash *t, int dir)
 
 		if (expires_ms == TRASH_NEVER)
 			continue;
-		if (expires_ms <= now_ms)
+		if (expires_ms <= now_ms && t->dirs[dir].may_expire)
 			why = "its retention has expired";
 		else if ((is_full ||
 			  (is_short = is_short && trash_lacks_space(t->broker, x, rank))) &&

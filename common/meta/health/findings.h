@@ -10,6 +10,7 @@
 #include "common/meta/health/grade.h"
 
 #define DISK_FULL_PERCENT 95 /* of space or inodes, on a broker or a controller */
+#define DISK_FILLING_PERCENT 85 /* health warns, and retention no longer waits for evidence */
 #define FINDING_TOLD_MAX 5 /* sentences for one check; further problems are only counted */
 
 enum node_check {

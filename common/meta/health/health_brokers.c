@@ -4,8 +4,6 @@
 
 #include <inttypes.h>
 
-/* From here on a disk is worth a look; nothing is refused before it is as good as full. */
-#define DISK_FILLING_PERCENT 85
 #define SEGMENT_INODES 4 /* a log, two indexes and a producer snapshot */
 #define DISK_FULL_SOON_MS INT64_C(86400000)
 #define CERTIFICATE_SOON_MS (30 * INT64_C(86400000))

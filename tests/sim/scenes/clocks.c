@@ -2,8 +2,10 @@
 #include "broker/shard/partition/partition.h"
 #include "tests/sim/scenes/lib/scene_group.h"
 #include "tests/sim/scenes/lib/scene_table.h"
+#include "tests/sim/scenes/lib/scene_trash.h"
 #include "tests/sim/scenes/lib/scene_txn.h"
 #include "tests/sim/scenes/lib/stage.h"
+#include "tests/sim/world/disk.h"
 
 #define HOUR_MS INT64_C(3600000)
 #define YEAR_MS (365 * 24 * HOUR_MS)
@@ -46,6 +48,7 @@ static void a_leader_a_year_ahead_deletes_nothing(struct stage *s)
 static void a_clock_jumps_while_no_controller_is_up(struct stage *s)
 {
 	open_with_record(s, (struct staging){ .retention_ms = 8000 });
+	disk_limit(stage_machine(s, X)->disk, 32 << 20); /* too small for retention to wait */
 	kill_node(s, C);
 	skew_clock(s, X, YEAR_MS);
 	pass_ms(s, 3000);
@@ -211,19 +214,36 @@ static void a_shorter_retention_waits_for_the_last_file(struct stage *s)
 	expect(s, first_offset(s, X) == 1, "the retention of all files applies");
 }
 
+static void retention_waits_for_a_controller(struct stage *s)
+{
+	open_with_record(s, (struct staging){ .retention_ms = 8000 });
+	kill_node(s, C);
+	pass_ms(s, 12000);
+	expect(s, first_offset(s, X) == 0, "X to keep the record");
+	start_node(s, C);
+	pass_ms(s, 6000);
+	expect(s, first_offset(s, X) == 1, "retention to resume");
+}
+
 /* X would pass its log start on to the others once it leads again. */
 static void a_cut_off_broker_suspends_retention(struct stage *s)
 {
-	enum { CUT, CUT_AND_SERVING, PAUSED };
+	enum { CUT, CUT_AND_SERVING, CUT_WITH_Z, PAUSED };
 
 	s->has_reached_step = s->step < PAUSED;
 	open_with_record(s, (struct staging){ .retention_ms = 8000 });
 	if (s->step == CUT_AND_SERVING)
 		restart_with(s, X, "broker.isolation.enable=false");
-	if (s->step == PAUSED)
+	if (s->step == PAUSED) {
 		pause_node(s, X);
-	else
+	} else if (s->step == CUT_WITH_Z) {
+		cut_off(s, X, C);
+		cut_off(s, X, Y);
+		cut_off(s, Z, C);
+		cut_off(s, Z, Y);
+	} else {
 		isolate(s, X);
+	}
 	pass_ms(s, 4000);
 	set_topic_config(s, "retention.ms", "3600000");
 	s->topic->retention_ms = HOUR_MS;
@@ -258,7 +278,24 @@ static void a_cut_off_broker_suspends_compaction(struct stage *s)
 	expect_everywhere(s, "A1 A2 B1");
 }
 
+/* The stage's trash keeps for 20 s, and X has the only replica. */
+static void a_paused_broker_keeps_its_trash(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .rf = 1, .has_store = true });
+	acked(s, "M1", ALL);
+	delete_topic(s);
+	pass_ms(s, 2000);
+	pause_node(s, X);
+	pass_ms(s, 30000);
+	resume_node(s, X);
+	pass_ms(s, 1500);
+	undelete_topic(s);
+	wait_log(s, X, "M1");
+}
+
 const struct scene clock_scenes[] = {
+	{ "retention_waits_for_a_controller", retention_waits_for_a_controller },
+	{ "a_paused_broker_keeps_its_trash", a_paused_broker_keeps_its_trash },
 	{ "a_cut_off_broker_suspends_retention", a_cut_off_broker_suspends_retention },
 	{ "a_cut_off_broker_suspends_compaction", a_cut_off_broker_suspends_compaction },
 	{ "a_leader_a_year_ahead_deletes_nothing", a_leader_a_year_ahead_deletes_nothing },
