@@ -184,6 +184,7 @@ static void trim_log(struct mirror_partition *mp)
 	struct copy_view view;
 	int64_t to;
 
+	mp->partition->copy.source_start = i64_max(mp->copier.source_start, 0);
 	if (!f->follows_deletions || fetch_is_idle(mp))
 		return;
 	view = fetch_make_view(mp);

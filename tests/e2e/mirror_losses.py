@@ -1,13 +1,79 @@
 #!/usr/bin/python3
 """mirror_losses.py - a mirror reports what the source has lost, and loses nothing itself because of the source."""
+import shutil
+
 from lib import mirror
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import Cluster, Skipped, expect, expect_eq, main, test, wait_for
 from lib.mirror_groups import commit, let_rounds_pass, read_expiry, read_overrides, wait_note, wait_offset, write
 from lib.old_source import OldSource
 
 
 def trim(c, topic):
     c.weir("topics", "trim", topic, "--before", "latest", "--yes")
+
+
+def require_space(c):
+    disk = shutil.disk_usage(c.dir)
+    if disk.free < 0.16 * disk.total:
+        raise Skipped("the disk is about 85% full, so retention does not wait")
+
+
+@test
+def retention_fills_the_trash_once_a_copy_has_lost_its_source():
+    """The source's retention never runs here, as if it had been raised during a pause."""
+    topics = ("detached", "failed-over")
+    with mirror.pair(source_conf={"log.retention.check.interval.ms": 3600000},
+                     copy_conf={"log.retention.check.interval.ms": 100}) as (source, copy):
+        require_space(copy)
+        for topic in topics:
+            source.create(topic, rf=1, retention_ms=1)
+            write(source, topic, 5)
+        mirror.create(copy, source)
+        mirror.wait_caught_up(copy, source, *topics)
+        batches = {topic: mirror.read_batches(copy, topic) for topic in topics}
+        expect_eq([t["day_bytes"] for t in copy.json("storage", "usage")["items"]], [0, 0], "the bytes that retention will free")
+        source.weir("topics", "delete", "detached", "--yes")
+        mirror.wait_topic_state(copy, "detached", "detached")
+        copy.weir("mirror", "pause", mirror.NAME, "failed-over")
+        mirror.run(copy, "failover", mirror.NAME, "failed-over", "--yes", says=["copying is paused for 1 of 1"])
+        for topic in topics:
+            wait_for(lambda t=topic: mirror.read_offsets(copy, t, -2) == [5], 60, f"retention of {topic}")
+            copy.weir("trash", "restore", topic, "--as", f"{topic}-back")
+            expect_eq(mirror.read_batches(copy, f"{topic}-back"), batches[topic], f"the restored batches of {topic}")
+
+
+@test
+def retention_of_a_copy_keeps_all_that_the_source_has():
+    """The source's retention never runs here, as if it had been raised during a pause."""
+    with mirror.pair(copy_brokers=2, source_conf={"log.retention.check.interval.ms": 3600000},
+                     copy_conf={"log.retention.check.interval.ms": 100}) as (source, copy):
+        def let_retention_run():
+            for broker in copy.brokers:
+                write(copy, f"own{broker}", 1)
+                wait_for(lambda t=f"own{broker}": mirror.read_offsets(copy, t, -2) == mirror.read_offsets(copy, t), 60, "retention")
+
+        def read_starts():
+            starts = []
+            for broker in copy.brokers:
+                copy.wait_isr("t", [1, 2])
+                copy.weir("leaders", "elect", "t-0", "--to", str(broker))
+                starts += wait_for(lambda: mirror.read_offsets(copy, "t", -2), 30, "the log start")
+            return starts
+
+        require_space(copy)
+        for broker in copy.brokers:
+            copy.create(f"own{broker}", [[broker]], min_insync_replicas=1, retention_ms=1)
+        source.create("t", rf=1, retention_ms=1)
+        write(source, "t", 5)
+        mirror.create(copy, source)
+        mirror.wait_caught_up(copy, source, "t")
+        let_retention_run()
+        copy.weir("mirror", "pause", mirror.NAME)
+        let_retention_run()
+        expect_eq(read_starts(), [0, 0], "the log starts of the copy's replicas")
+        trim(source, "t")
+        copy.weir("mirror", "resume", mirror.NAME)
+        wait_for(lambda: mirror.read_offsets(copy, "t", -2) == [5], 60, "retention to follow the source")
 
 
 @test

@@ -42,6 +42,25 @@ static void adopt_copied_end(struct partition *p)
 	(void)!partition_know_producers(p); /* a failed rebuild is retried before the next use */
 }
 
+static bool has_lost_source(Weir__MirrorTopicState state)
+{
+	return state == WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILING_OVER ||
+	       state == WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILED_OVER ||
+	       state == WEIR__MIRROR_TOPIC_STATE__MIRROR_DETACHED;
+}
+
+/* The source may have raised its retention after the last contact, and the copy may now have the
+ * only records.  A replica that starts in one of the lasting states has seen no change. */
+static void adopt_topic_state(struct partition *p, Weir__MirrorTopicState state)
+{
+	Weir__MirrorTopicState was = p->copy.topic_state;
+
+	if (state != was && has_lost_source(state) &&
+	    (was || state == WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILING_OVER))
+		former_retention_lift_limits(p);
+	p->copy.topic_state = state;
+}
+
 void copy_state_adopt(struct partition *p, const struct image_topic *t)
 {
 	const struct image_partition *ip = image_partition(t, p->number);
@@ -58,7 +77,7 @@ void copy_state_adopt(struct partition *p, const struct image_topic *t)
 	}
 	if (p->producers.copied_end != p->mirroring.copied_end)
 		adopt_copied_end(p);
-	p->copy.topic_state = t->mirror ? t->mirror->state : 0;
+	adopt_topic_state(p, t->mirror ? t->mirror->state : 0);
 	p->is_read_only = p->mirroring.is_copy || mirror_topic_is_read_only(t);
 }
 

@@ -20,6 +20,7 @@ struct copy_state {                         /* zeroed: an ordinary topic */
 	Weir__MirrorTopicState topic_state; /* 0: the topic has no mirror */
 	int32_t done_order;                 /* its leader epoch; 0: none, or not read yet */
 	int32_t logged_order;               /* the last one whose delay was logged */
+	int64_t source_start; /* the source's log start when this replica last led; 0: unknown */
 	/* The leader's, in one leader epoch. */
 	int64_t skipped_to; /* the source has nothing between the log end and this offset */
 	struct copy_window window;

@@ -253,6 +253,9 @@ void disk_forecast_of(struct partition *p, int64_t older_than_ms, struct disk_fo
 		out->older_bytes += p->conf.is_deleted && age_ms > older_than_ms ? bytes : 0;
 		if (bytes == 0 || (i == n - 1 && p->growth.hourly_bytes > 0 && ms > 0))
 			continue;
+		if (ms == 0 && !plog_segment_is_trimmed(p->log, i) &&
+		    local_retention_waits_for_source(p))
+			continue;
 		if (ms != LOG_GROWTH_EVER && (out->next_ms < 0 || ms < out->next_ms))
 			out->next_ms = ms;
 		out->day_bytes += ms < DAY_MS ? bytes : 0;

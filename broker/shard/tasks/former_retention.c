@@ -49,6 +49,12 @@ void former_retention_note(struct partition *p)
 	extend_limits(&f->limits, current);
 }
 
+void former_retention_lift_limits(struct partition *p)
+{
+	p->former_retention.limits = (struct retention_limits){ -1, -1 };
+	p->former_retention.applied_ms = 0;
+}
+
 enum err former_retention_load(struct partition *p, const char *dir)
 {
 	struct former_retention *f = &p->former_retention;

@@ -22,6 +22,8 @@ struct former_retention {
 struct partition;
 /* After p->conf has changed; touches no file. */
 void former_retention_note(struct partition *);
+/* The current limits may be out of date: they count as shortened from no limits. */
+void former_retention_lift_limits(struct partition *);
 /* In the job that opens the log in `dir`.  Fails only for lack of descriptors. */
 must_check enum err former_retention_load(struct partition *, const char *dir);
 /* A job writes the file after a change; an empty log gets none. */

@@ -2,6 +2,7 @@
 #include "broker/shard/tier/local_retention.h"
 
 #include "broker/shard/base/shard.h"
+#include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/tier/store_monitor.h"
@@ -55,13 +56,28 @@ struct retention_limits local_retention_get_limits(const struct partition *p)
 	return resolve_limits(p);
 }
 
+bool local_retention_waits_for_source(const struct partition *p)
+{
+	return p->mirroring.is_copy && !partition_get_remote(p) &&
+	       p->copy.topic_state != WEIR__MIRROR_TOPIC_STATE__MIRROR_DETACHED &&
+	       !dirs_is_filling(p->shard->broker->dirs, p->dir);
+}
+
+/* Followers take over the leader's log start. */
+static int64_t get_bound_of_copy(const struct partition *p)
+{
+	if (!local_retention_waits_for_source(p))
+		return INT64_MAX;
+	return i64_max(plog_start(p->log), partition_is_leader(p) ? p->copy.source_start : 0);
+}
+
 int64_t local_retention_get_bound(const struct partition *p)
 {
 	const struct remote_log *remote = partition_get_remote(p);
 	int64_t committed = p->replica.high_watermark;
 
 	if (!remote)
-		return committed;
+		return i64_min(committed, get_bound_of_copy(p));
 	if (p->is_read_only) /* a mirror compares the last batch with its source's */
 		committed--;
 	return i64_max(p->replica.log_start, i64_min(committed, remote->end));

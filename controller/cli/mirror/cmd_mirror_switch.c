@@ -276,6 +276,21 @@ static int carry_out(struct switch_run *s, Weir__AlterMirrorTopics *orders, cons
 	return judge_outcome(s);
 }
 
+static void warn_of_paused_copies(const struct mirror_state *m)
+{
+	int n_paused = 0;
+
+	for (const struct mirrored_topic *t = m->topics; t < m->topics + m->n_topics; t++)
+		n_paused += t->state == TOPIC_STATE(PAUSED) ||
+			    (t->state == TOPIC_STATE(ACTIVE) && m->record->is_paused);
+	if (n_paused > 0)
+		fprintf(stderr,
+			"warning: copying is paused for %d of %d topics, so their configs may be "
+			"out of date, and retention will apply them after the failover. If the "
+			"source is reachable, first run: weir mirror resume %s\n",
+			n_paused, m->n_topics, m->name);
+}
+
 static int switch_topics(struct switch_run *s)
 {
 	const char *verb = s->is_failover ? "fail over" : "promote";
@@ -293,6 +308,7 @@ static int switch_topics(struct switch_run *s)
 	switch_warn_of_store_problems(&s->m);
 	take_topics(s);
 	if (s->is_failover) {
+		warn_of_paused_copies(&s->m);
 		open_transactions_collect(&s->transactions, &s->m);
 		open_transactions_find_commits(&s->transactions, &s->m);
 	}

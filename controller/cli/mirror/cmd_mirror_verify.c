@@ -152,6 +152,8 @@ static void add_result(struct verification *v, struct str topic, int32_t partiti
 		note = arena_printf(&v->cli->mem, "the source also has older offsets, from %lld",
 				    (long long)source_start)
 			       .at;
+	if (note && v->final)
+		add_final_row(v, topic, partition, CLI_OK, note);
 	v->has_evidence |= !is_empty || !has_records;
 	if (is_empty && has_records && r->lag > 0)
 		count_unknown(v, CLI_PARTLY);
