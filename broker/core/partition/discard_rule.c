@@ -43,7 +43,7 @@ static const struct {
 	{ EVIDENCE_LEADER_LOG_START, "the leader's log does not start behind these records" },
 	{ EVIDENCE_COMMITTED_COPY, "the new copy is not committed" },
 	{ EVIDENCE_AGREED_CLOCK, "this broker's clock is not confirmed by the other nodes" },
-	{ EVIDENCE_AGREED_CONFIG, "the setting is not confirmed by the other brokers" },
+	{ EVIDENCE_AGREED_CONFIG, "the setting is not confirmed by a controller" },
 };
 
 static bool has_all(unsigned evidence, unsigned required)

@@ -516,7 +516,12 @@ void discard_submit_cut(struct partition *p, struct discard_cut *c)
 
 bool discard_is_allowed(const struct partition *p, enum discard_reason reason)
 {
-	if (reason == DISCARD_COMPACTED && partition_get_remote(p))
-		return false;
 	return decide(p, (struct discard){ reason, 0 }) != DISCARD_REFUSE;
+}
+
+bool discard_allows_compaction(const struct partition *p, bool is_requested)
+{
+	struct discard d = { DISCARD_COMPACTED, is_requested ? EVIDENCE_AGREED_CONFIG : 0 };
+
+	return !partition_get_remote(p) && decide(p, d) != DISCARD_REFUSE;
 }

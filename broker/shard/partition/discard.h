@@ -98,3 +98,5 @@ void discard_end_expiry(struct discard_expiry *, struct partition *, enum err);
 /* For compaction and for the coordinators, which remove single records themselves: may they do so
  * now?  They ask before each round. */
 bool discard_is_allowed(const struct partition *, enum discard_reason);
+/* An operator's request confirms the cleanup policy, so it needs no controller. */
+bool discard_allows_compaction(const struct partition *, bool is_requested);

@@ -223,7 +223,7 @@ static bool is_over(const struct compact_run *r)
 	const struct partition *p = r->p;
 
 	return r->must_end || p->is_dropped || p->shard->is_stopping || p->move ||
-	       p->state != PARTITION_OPEN || !discard_is_allowed(p, DISCARD_COMPACTED) ||
+	       p->state != PARTITION_OPEN || !discard_allows_compaction(p, p->compact->is_wanted) ||
 	       atomic_load(&p->shard->broker->dirs->v[p->dir].offline);
 }
 

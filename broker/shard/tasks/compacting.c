@@ -270,7 +270,9 @@ static void run_work(struct call *call)
  * drops, and for the delete horizon that it writes into the others. */
 static bool may_compact(const struct partition *p)
 {
-	return discard_is_allowed(p, DISCARD_COMPACTED) && discard_is_allowed(p, DISCARD_EXPIRED);
+	bool is_requested = p->compact && p->compact->is_wanted;
+
+	return discard_allows_compaction(p, is_requested) && discard_is_allowed(p, DISCARD_EXPIRED);
 }
 
 /* After a lack of space, more space ends the backoff. */
