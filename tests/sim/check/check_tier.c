@@ -259,11 +259,28 @@ static void advance_clocks_to_last_due(struct cluster *c)
 	c->world->wall_base_ms += last_ms - now_ms;
 }
 
+/* A leader stamps records with that time too, and retention counts from their timestamps. */
+static int64_t find_timestamp_lead_ms(const struct cluster *c)
+{
+	int64_t now_ms = c->world->wall_base_ms + c->world->now_us / 1000, last_ms = now_ms;
+
+	for (const struct sim_topic *t = c->topic; t < c->topic + c->n_topics; t++)
+		for (int i = 0; cluster_may_tier(c, t) && i < t->n_partitions; i++) {
+			const struct truth *truth = &t->truth[i];
+
+			for (int64_t at = truth->base; at < truth->n; at++)
+				last_ms = i64_max(last_ms, truth_at(truth, at)->timestamp_ms);
+		}
+	return last_ms - now_ms;
+}
+
 void check_await_cleanup(struct cluster *c, int64_t for_us, bool had_wrong_clocks)
 {
+	int64_t lead_ms = had_wrong_clocks ? find_timestamp_lead_ms(c) : 0;
 	const struct remote_log *r;
 
 	advance_clocks(c);
+	c->world->wall_base_ms += lead_ms;
 	await_partitions(c, find_cleanup, for_us);
 	advance_clocks(c); /* for the garbage that this has made */
 	if (had_wrong_clocks)
