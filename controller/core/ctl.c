@@ -16,12 +16,9 @@
 #include "controller/core/ctl_tier.h"
 #include "controller/core/decide.h"
 
-#define RECORD_OVERHEAD 64 /* of each in the log: its head, and the time */
-
 static void decide_activate(struct ctl_result *, const struct ctl_cmd *);
 static void decide_set_voters(struct ctl_result *, const struct ctl_cmd *);
 static void decide_producer_ids(struct ctl_result *, const struct ctl_cmd *);
-static void refuse_too_large(struct ctl_result *);
 
 static void (*const families[])(struct ctl_result *, const struct ctl_cmd *) = {
 	[CTL_ACTIVATE] = decide_activate,
@@ -106,7 +103,7 @@ void ctl_decide(const struct ctl *c, const struct ctl_cmd *cmd, struct ctl_resul
 		remember_answer(r, cmd);
 	}
 	if (ctl_is_whole(cmd->kind))
-		refuse_too_large(r);
+		(void)refuse_too_large(r);
 	r->cmd = NULL;
 	ASSERT(r->status.code == KERR_NONE || r->n_records == 0);
 }
@@ -117,24 +114,6 @@ bool ctl_is_whole(enum ctl_kind kind)
 	       kind == CTL_ALTER_CONFIGS || kind == CTL_UPDATE_FEATURES ||
 	       kind == CTL_ALTER_USERS || kind == CTL_ALTER_ACLS || kind == CTL_ALTER_QUOTAS ||
 	       kind == CTL_ALTER_DELEGATION || kind == CTL_SYNC_MIRROR || kind == CTL_ALTER_HOSTS;
-}
-
-static void refuse_too_large(struct ctl_result *r)
-{
-	int64_t bytes = 0;
-
-	for (int32_t i = 0; i < r->n_records; i++)
-		bytes += RECORD_OVERHEAD +
-			 (int64_t)weir__metadata_record__get_packed_size(r->records[i]);
-	if (bytes <= CTL_WHOLE_BYTES_MAX)
-		return;
-	r->n_records = 0;
-	r->n_unclean = 0;
-	r->reply.body_case = WEIR__RESPONSE__BODY__NOT_SET;
-	refuse(r, KERR_POLICY_VIOLATION,
-	       "this request would write %lld bytes of metadata at once, the limit is %d; split it "
-	       "into smaller requests",
-	       (long long)bytes, CTL_WHOLE_BYTES_MAX);
 }
 
 /* The image keeps one owner: whoever publishes it clones it. */

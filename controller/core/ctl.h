@@ -178,6 +178,8 @@ struct ctl_result {
 	const struct ctl_cmd *cmd;
 	struct image *scratch;
 	int32_t n_applied;
+	int32_t n_measured;                      /* records that `bytes` counts */
+	int64_t bytes;
 };
 
 void ctl_init(struct ctl *, const struct ctl_options *);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "common/base/conf/placeholder.h"
+#include "common/base/map.h"
 #include "common/base/text.h"
 #include "common/meta/config/balancer_conf.h"
 #include "common/meta/config/client_metrics.h"
@@ -44,7 +45,7 @@ struct edit {
 	struct kerr_why why;
 };
 
-static struct kerr_why alter_resource(struct ctl_result *, const Weir__AlterConfigs *, size_t at);
+static struct kerr_why alter_resource(struct ctl_result *, const Weir__AlterConfigsResource *);
 static bool find_resource(struct edit *);
 static bool find_group(struct edit *);
 static struct kerr_why finish_group(struct edit *);
@@ -61,21 +62,38 @@ static const struct conf_row *row_of(const struct edit *, struct str name);
 
 #define WHY(...) because(e->r, __VA_ARGS__)
 
+static const bool *find_duplicate_resources(struct ctl_result *r, const Weir__AlterConfigs *m)
+{
+	struct str *keys = arena_must(r->arena, m->n_resources * sizeof(*keys));
+
+	for (size_t i = 0; i < m->n_resources; i++)
+		keys[i] = arena_printf(r->arena, "%d/%s", m->resources[i]->type,
+				       m->resources[i]->name);
+	return find_duplicates(r, keys, m->n_resources);
+}
+
 /* Resources are independent: one that is refused leaves the others to succeed. */
 void decide_alter_configs(struct ctl_result *r, const struct ctl_cmd *cmd)
 {
 	const Weir__AlterConfigs *m = cmd->alter_configs;
 	Weir__ConfigResults *out = arena_must(r->arena, sizeof(*out));
+	const bool *is_duplicate;
 
 	if (refuse_too_many(r, m->n_resources, REQUEST_RESOURCES_MAX, "resources"))
 		return;
 	*out = (Weir__ConfigResults)WEIR__CONFIG_RESULTS__INIT;
 	out->resources = arena_must(r->arena, m->n_resources * sizeof(*out->resources) + 1);
 	out->n_resources = m->n_resources;
+	is_duplicate = find_duplicate_resources(r, m);
 	for (size_t i = 0; i < m->n_resources; i++) {
 		Weir__ConfigResult *one = out->resources[i] = arena_must(r->arena, sizeof(*one));
-		struct kerr_why w = alter_resource(r, m, i);
+		struct kerr_why w = is_duplicate[i]
+					    ? because(r, KERR_INVALID_REQUEST,
+						      "Each resource must appear at most once.")
+					    : alter_resource(r, m->resources[i]);
 
+		if (refuse_too_large(r))
+			return;
 		*one = (Weir__ConfigResult)WEIR__CONFIG_RESULT__INIT;
 		one->type = m->resources[i]->type;
 		one->name = zdup(r, str_of(m->resources[i]->name));
@@ -92,14 +110,10 @@ void decide_alter_configs(struct ctl_result *r, const struct ctl_cmd *cmd)
 
 /* The overrides as they are, then each operation on them in turn, then one check of the outcome.
  * replace_all (the older AlterConfigs, API 33) starts from nothing instead. */
-static struct kerr_why alter_resource(struct ctl_result *r, const Weir__AlterConfigs *m, size_t at)
+static struct kerr_why alter_resource(struct ctl_result *r, const Weir__AlterConfigsResource *m)
 {
-	struct edit edit = { .r = r, .m = m->resources[at] }, *e = &edit;
+	struct edit edit = { .r = r, .m = m }, *e = &edit;
 
-	for (size_t j = 0; j < m->n_resources; j++)
-		if (j != at && m->resources[j]->type == e->m->type &&
-		    strcmp(m->resources[j]->name, e->m->name) == 0)
-			return WHY(KERR_INVALID_REQUEST, "Each resource must appear at most once.");
 	if (!find_resource(e))
 		return e->why;
 	if (e->n_now + (int64_t)e->m->n_configs > OVERRIDES_MAX)
@@ -347,6 +361,22 @@ static bool apply_op(struct edit *e, const Weir__AlterConfig *op)
 	return edit_list(e, o, op);
 }
 
+static void print_list_without(struct text *out, struct str list, struct str omitted, uint64_t seed)
+{
+	struct strmap set;
+	struct str one;
+
+	strmap_init(&set, seed);
+	while (omitted.n > 0 && str_cut(&omitted, ',', &one))
+		strmap_put(&set, str_trim(one), &set);
+	while (list.n > 0 && str_cut(&list, ',', &one)) {
+		one = str_trim(one);
+		if (!strmap_find(&set, one))
+			text_printf(out, "%s%.*s", out->n > 0 ? "," : "", (int)one.n, one.at);
+	}
+	strmap_fini(&set);
+}
+
 /* APPEND and SUBTRACT work on lists, from the override or, without one, from the default. */
 static bool edit_list(struct edit *e, struct override *o, const Weir__AlterConfig *op)
 {
@@ -369,16 +399,7 @@ static bool edit_list(struct edit *e, struct override *o, const Weir__AlterConfi
 	text_init(&t, at, cap);
 	/* APPEND first takes out what it will add: an element that is there already is not there
 	 * twice, which also makes the request the same when it comes again. */
-	for (struct str left = have; left.n > 0 && str_cut(&left, ',', &one);) {
-		bool is_named = false;
-		struct str ops = rest, drop;
-
-		while (ops.n > 0 && str_cut(&ops, ',', &drop))
-			is_named |= str_eq(str_trim(drop), str_trim(one));
-		if (!is_named)
-			text_printf(&t, "%s%.*s", t.n > 0 ? "," : "", (int)str_trim(one).n,
-				    str_trim(one).at);
-	}
+	print_list_without(&t, have, rest, e->r->cmd->seed);
 	while (op->op == WEIR__CONFIG_OP__CONFIG_APPEND && rest.n > 0 && str_cut(&rest, ',', &one))
 		text_printf(&t, "%s%.*s", t.n > 0 ? "," : "", (int)str_trim(one).n,
 			    str_trim(one).at);

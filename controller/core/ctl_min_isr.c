@@ -3,6 +3,7 @@
  * Kafka's default of one in-sync replica lets an acks=all write be lost with one disk.  Whoever
  * asks for three copies gets two before a write is acknowledged.  It is the topic's default, not an
  * override: nobody set it, and what is set for the cluster takes its place. */
+#include "common/base/map.h"
 #include "common/base/text.h"
 #include "controller/core/decide.h"
 
@@ -66,14 +67,22 @@ static bool ends_a_move(const Weir__MetadataRecord *m)
 
 void raise_min_isr(struct ctl_result *r)
 {
-	struct uuid id, last = { { 0 } };
 	int32_t n = has_cluster_min_isr(r->ctl->image) ? 0 : r->n_records;
+	struct strmap seen;
 
+	strmap_init(&seen, r->cmd->seed);
 	for (int32_t i = 0; i < n; i++) {
-		if (!ends_a_move(r->records[i]) ||
-		    !uuid_of(&r->records[i]->partition_change->topic_id, &id) || uuid_eq(id, last))
+		const ProtobufCBinaryData *id;
+		struct str key;
+
+		if (!ends_a_move(r->records[i]))
 			continue;
-		last = id;
-		raise_one(r, image_topic_by_id(view(r), id));
+		id = &r->records[i]->partition_change->topic_id;
+		key = (struct str){ (const char *)id->data, id->len };
+		if (strmap_find(&seen, key))
+			continue;
+		strmap_put(&seen, key, &seen);
+		raise_one(r, find_topic_by_id(view(r), id));
 	}
+	strmap_fini(&seen);
 }

@@ -23,6 +23,8 @@ void decide_alter_quotas(struct ctl_result *r, const struct ctl_cmd *cmd)
 		one->code = (int32_t)w.code;
 		one->message = w.message;
 		out->entries[out->n_entries++] = one;
+		if (refuse_too_large(r))
+			return;
 	}
 	if (m->has_validate_only && m->validate_only)
 		r->n_records = 0;

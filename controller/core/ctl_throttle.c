@@ -5,6 +5,7 @@
  * move begins without them, and marked with what comes back afterwards.  A topic's lists go with
  * its last move, the rates with the last list.  Nobody who asked needs to be there any more; what
  * an operator sets has no mark and stays. */
+#include "common/base/map.h"
 #include "common/base/text.h"
 #include "controller/core/decide.h"
 
@@ -102,14 +103,19 @@ void begin_throttles(struct ctl_result *r, const Weir__ReassignPartitions *m)
 {
 	const struct image *im = view(r); /* not asked again below: its rows stay */
 	struct str rate = str_of(zprintf(r, "%" PRId64, m->throttle));
-	const struct image_topic *t, *last = NULL;
+	struct strmap seen;
 	bool any = false;
 
+	strmap_init(&seen, r->cmd->seed);
 	for (size_t i = 0; i < m->n_partitions; i++) {
-		t = image_topic_named(im, str_of(m->partitions[i]->topic));
-		if (t == NULL || t == last || !is_any_moving(t))
+		const struct image_topic *t =
+			image_topic_named(im, str_of(m->partitions[i]->topic));
+
+		if (t == NULL || strmap_find(&seen, t->name))
 			continue;
-		last = t;
+		strmap_put(&seen, t->name, &seen);
+		if (!is_any_moving(t))
+			continue;
 		any = true;
 		for (enum side side = 0; side < SIDES; side++) {
 			struct owner o = owner_topic(t);
@@ -117,6 +123,7 @@ void begin_throttles(struct ctl_result *r, const Weir__ReassignPartitions *m)
 			set(r, &o, lists[side], list_of(r, t, side));
 		}
 	}
+	strmap_fini(&seen);
 	for (int32_t i = 0; any && i < im->n_brokers; i++)
 		for (enum side side = 0; side < SIDES; side++) {
 			struct owner o = owner_broker(r, im->brokers[i]);

@@ -22,8 +22,6 @@
 #include "common/meta/restoring.h"
 #include "common/meta/topic_names.h"
 
-/* 255, the longest file name, less "-12345" for the partition. */
-
 struct plan { /* what a new topic, or its growth, will get */
 	struct image_ids *replicas;
 	const Weir__RestoredTopic *restored; /* NULL: the partitions begin empty */
@@ -72,6 +70,19 @@ static void fail(Weir__TopicResult *out, struct kerr_why w)
 	out->message = w.message;
 }
 
+static void fail_duplicates(struct ctl_result *r, Weir__TopicResults *out)
+{
+	struct str *names = arena_must(r->arena, out->n_topics * sizeof(*names));
+	const bool *is_duplicate;
+
+	for (size_t i = 0; i < out->n_topics; i++)
+		names[i] = str_of(out->topics[i]->name);
+	is_duplicate = find_duplicates(r, names, out->n_topics);
+	for (size_t i = 0; i < out->n_topics; i++)
+		if (is_duplicate[i])
+			fail(out->topics[i], WHY(KERR_INVALID_REQUEST, "Duplicate topic name."));
+}
+
 /* Validation is deciding for real and then forgetting the records. */
 static void only_validate(struct ctl_result *r, bool yes)
 {
@@ -115,20 +126,22 @@ void decide_create_topics(struct ctl_result *r, const struct ctl_cmd *cmd)
 	out = results(r, m->n_topics);
 	prng_seed(&prng, cmd->seed);
 	placer = placer_new(r->arena, r->ctl->image, prng_u64(&prng));
+	for (size_t i = 0; i < m->n_topics; i++)
+		out->topics[i]->name = zdup(r, str_of(m->topics[i]->name));
+	fail_duplicates(r, out);
 	for (size_t i = 0; i < m->n_topics; i++) {
-		struct str name = str_of(m->topics[i]->name);
 		struct kerr_why w = fine;
 
-		out->topics[i]->name = zdup(r, name);
-		for (size_t j = 0; j < m->n_topics; j++)
-			if (j != i && str_eq(str_of(m->topics[j]->name), name))
-				w = WHY(KERR_INVALID_REQUEST, "Duplicate topic name.");
+		if (out->topics[i]->code != KERR_NONE)
+			continue;
 		/* Applications create their topics at every start, and expect "already exists". */
-		if (w.code == KERR_NONE && !image_topic_named(r->ctl->image, name))
+		if (!image_topic_named(r->ctl->image, str_of(m->topics[i]->name)))
 			w = check_effects(r, m->topics[i]);
 		if (w.code == KERR_NONE)
 			w = create_topic(r, m->topics[i], &prng, placer, out->topics[i]);
 		fail(out->topics[i], w);
+		if (refuse_too_large(r))
+			return;
 	}
 	only_validate(r, m->has_validate_only && m->validate_only);
 }
@@ -153,7 +166,8 @@ static struct kerr_why check_required_configs(struct ctl_result *r, const Weir__
 	return w;
 }
 
-/* Everything is checked before the first record is emitted. */
+/* Everything is checked before the first record is emitted.  Placement comes after the configs:
+ * it is costly, and a refused topic does not count towards the limit of the request. */
 struct kerr_why create_topic(struct ctl_result *r, const Weir__CreateTopic *m, struct prng *prng,
 			     struct placer *placer, Weir__TopicResult *out)
 {
@@ -165,13 +179,13 @@ struct kerr_why create_topic(struct ctl_result *r, const Weir__CreateTopic *m, s
 
 	if ((w = check_name(r, str_of(m->name))).code != KERR_NONE ||
 	    (w = check_free(r, view(r), str_of(m->name))).code != KERR_NONE ||
-	    (w = check_configs(r, m->configs, m->n_configs)).code != KERR_NONE ||
-	    (w = plan_topic(r, m, placer, &plan)).code != KERR_NONE)
+	    (w = check_configs(r, m->configs, m->n_configs)).code != KERR_NONE)
 		return w;
 	for (size_t i = 0; i < m->n_configs; i++)
 		topic_conf_set(&conf, str_of(m->configs[i]->name), str_of(m->configs[i]->value));
 	if ((w = check_together(r, &conf)).code != KERR_NONE ||
-	    (w = check_required_configs(r, m)).code != KERR_NONE)
+	    (w = check_required_configs(r, m)).code != KERR_NONE ||
+	    (w = plan_topic(r, m, placer, &plan)).code != KERR_NONE)
 		return w;
 	if (m->restored && (w = check_restored(r, &plan, &id)).code != KERR_NONE)
 		return w;
@@ -354,21 +368,33 @@ static struct kerr_why plan_topic(struct ctl_result *r, const Weir__CreateTopic 
 			   rf == -1 ? o->default_replication_factor : rf, placer, plan);
 }
 
+/* The limit is for the whole request, so the records of its earlier topics count. */
+static struct kerr_why check_partition_count(struct ctl_result *r, int64_t n)
+{
+	if (n > REQUEST_PARTITIONS_MAX)
+		return WHY(KERR_POLICY_VIOLATION,
+			   "%lld partitions at once are too many: the limit is %d.", (long long)n,
+			   REQUEST_PARTITIONS_MAX);
+	if (r->n_records + n > REQUEST_PARTITIONS_MAX)
+		return WHY(KERR_POLICY_VIOLATION,
+			   "One request may create %d topics, partitions and configs in all: send "
+			   "this topic in another request.",
+			   REQUEST_PARTITIONS_MAX);
+	return fine;
+}
+
 /* topic: one that grows; NULL: a new one.  rf -1: three, or as many as there are brokers. */
 static struct kerr_why plan_placed(struct ctl_result *r, const struct image_topic *topic,
 				   int32_t partitions, int32_t rf, struct placer *placer,
 				   struct plan *plan)
 {
+	struct kerr_why w = check_partition_count(r, partitions);
 	int32_t usable = placer_usable(placer);
 
+	if (w.code != KERR_NONE)
+		return w;
 	if (rf == -1)
 		rf = i32_max(1, i32_min(3, usable));
-	/* Records so far are those of the request's earlier topics: the bound is one of the whole
-	 * request. */
-	if (r->n_records + partitions > REQUEST_PARTITIONS_MAX)
-		return WHY(KERR_POLICY_VIOLATION,
-			   "%d partitions at once are too many: the limit is %d.", partitions,
-			   REQUEST_PARTITIONS_MAX);
 	if (rf > usable || rf > IMAGE_REPLICAS_MAX)
 		return too_few_brokers(r, rf, usable);
 	/* Replicas may lie on fenced brokers, but somebody must be in sync and lead from the
@@ -432,16 +458,14 @@ static struct kerr_why plan_assigned(struct ctl_result *r, Weir__BrokerIds *cons
 				     int32_t rf, struct plan *plan)
 {
 	const struct image *im = r->ctl->image;
+	struct kerr_why w = check_partition_count(r, (int64_t)n);
 
-	if ((size_t)r->n_records + n > REQUEST_PARTITIONS_MAX)
-		return WHY(KERR_POLICY_VIOLATION,
-			   "%zu partitions at once are too many: the limit is %d.", n,
-			   REQUEST_PARTITIONS_MAX);
+	if (w.code != KERR_NONE)
+		return w;
 	plan->n = (int32_t)n;
 	plan->replicas = arena_must(r->arena, n * sizeof(*plan->replicas));
 	for (size_t i = 0; i < n; i++) {
 		struct image_ids *to = &plan->replicas[i];
-		struct kerr_why w;
 		bool is_alive = false;
 
 		if ((w = check_assignment(r, v[i], to)).code != KERR_NONE)
@@ -615,13 +639,15 @@ void decide_create_partitions(struct ctl_result *r, const struct ctl_cmd *cmd)
 		return;
 	out = results(r, m->n_topics);
 	placer = placer_new(r->arena, r->ctl->image, cmd->seed);
-	for (size_t i = 0; i < m->n_topics; i++) {
-		struct kerr_why w = check_mirror_growth(r, str_of(m->topics[i]->name));
-
+	for (size_t i = 0; i < m->n_topics; i++)
 		out->topics[i]->name = zdup(r, str_of(m->topics[i]->name));
-		for (size_t j = 0; j < m->n_topics; j++)
-			if (j != i && strcmp(m->topics[j]->name, m->topics[i]->name) == 0)
-				w = WHY(KERR_INVALID_REQUEST, "Duplicate topic name.");
+	fail_duplicates(r, out);
+	for (size_t i = 0; i < m->n_topics; i++) {
+		struct kerr_why w;
+
+		if (out->topics[i]->code != KERR_NONE)
+			continue;
+		w = check_mirror_growth(r, str_of(m->topics[i]->name));
 		if (w.code == KERR_NONE)
 			w = grow_topic(r, m->topics[i], placer);
 		fail(out->topics[i], w);

@@ -1,8 +1,12 @@
 /* decide.c - see decide.h. */
 #include "controller/core/decide.h"
 
+#include "common/base/map.h"
+
 #include <stdarg.h>
 #include <stdio.h>
+
+#define RECORD_OVERHEAD 64 /* a record's header in the log, and its timestamp */
 
 /* ---- records --------------------------------------------------------------------------------- */
 
@@ -198,6 +202,42 @@ bool refuse_too_many(struct ctl_result *r, size_t n, size_t max, const char *thi
 		refuse(r, KERR_POLICY_VIOLATION,
 		       "%zu %s in one request are too many: the limit is %zu", n, things, max);
 	return n > max;
+}
+
+bool refuse_too_large(struct ctl_result *r)
+{
+	for (; r->n_measured < r->n_records; r->n_measured++) {
+		size_t n = weir__metadata_record__get_packed_size(r->records[r->n_measured]);
+
+		r->bytes += RECORD_OVERHEAD + (int64_t)n;
+	}
+	if (r->bytes <= CTL_WHOLE_BYTES_MAX)
+		return false;
+	r->n_records = r->n_unclean = 0;
+	r->reply.body_case = WEIR__RESPONSE__BODY__NOT_SET;
+	refuse(r, KERR_POLICY_VIOLATION,
+	       "this request would write more than %d bytes of metadata at once; split it into "
+	       "smaller requests",
+	       CTL_WHOLE_BYTES_MAX);
+	return true;
+}
+
+const bool *find_duplicates(struct ctl_result *r, const struct str *keys, size_t n)
+{
+	bool *is_duplicate = arena_must(r->arena, n * sizeof(*is_duplicate));
+	struct strmap seen;
+
+	strmap_init(&seen, r->cmd->seed);
+	for (size_t i = 0; i < n; i++) {
+		bool *first = strmap_find(&seen, keys[i]);
+
+		if (first != NULL)
+			*first = is_duplicate[i] = true;
+		else
+			strmap_put(&seen, keys[i], &is_duplicate[i]);
+	}
+	strmap_fini(&seen);
+	return is_duplicate;
 }
 
 struct kerr_why because(struct ctl_result *r, enum kerr code, const char *fmt, ...)

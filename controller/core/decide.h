@@ -45,6 +45,11 @@ int32_t *ids_dup(struct ctl_result *, const struct image_ids *, size_t *n);
 void refuse(struct ctl_result *, enum kerr, const char *fmt, ...) printf_like(3, 4);
 /* Refuses a request for more than max things. */
 bool refuse_too_many(struct ctl_result *, size_t n, size_t max, const char *things);
+/* Drops the records and refuses the request if they exceed one batch.  Each record is measured
+ * once, so a long request can call this after each of its parts. */
+bool refuse_too_large(struct ctl_result *);
+/* For each key, whether another one equals it. */
+const bool *find_duplicates(struct ctl_result *, const struct str *keys, size_t n);
 /* The broker that claims this epoch; NULL: refused already. */
 const struct image_broker *sender(struct ctl_result *, int32_t id, int64_t epoch);
 

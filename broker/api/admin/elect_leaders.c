@@ -3,6 +3,7 @@
 #include "broker/api/handlers.h"
 
 #include "broker/api/forward.h"
+#include "common/base/map.h"
 #include "kafka/elect_leaders.h"
 
 #define PARTITIONS_MAX 100000 /* the controller takes no more at once */
@@ -12,7 +13,7 @@ static bool ask_partitions(struct req *, const struct elect_leaders_request *,
 static void answer(struct forward *);
 static void refuse_all(struct forward *);
 static struct elect_leaders_response_replica_election_result *
-topic_slot(struct elect_leaders_response *, struct str topic);
+topic_slot(struct elect_leaders_response *, struct strmap *slots, struct str topic);
 
 enum api_ret handle_elect_leaders(struct req *q)
 {
@@ -65,6 +66,7 @@ static void answer(struct forward *f)
 	struct elect_leaders_response *out = q->out;
 	const Weir__Response *r = forward_body(f, WEIR__RESPONSE__BODY_ELECTIONS);
 	size_t n = r ? r->elections->n_partitions : 0;
+	struct strmap slots;
 
 	if (!r) {
 		refuse_all(f);
@@ -72,8 +74,10 @@ static void answer(struct forward *f)
 	}
 	out->replica_election_results = schema_new(
 		&elect_leaders_response_replica_election_result_schema, &q->arena, (int32_t)n);
+	strmap_init(&slots, prng_u64(&q->shard->env->prng));
 	for (size_t i = 0; i < n; i++)
-		topic_slot(out, str_of(r->elections->partitions[i]->topic))->n_partition_result++;
+		topic_slot(out, &slots, str_of(r->elections->partitions[i]->topic))
+			->n_partition_result++;
 	for (int32_t i = 0; i < out->n_replica_election_results; i++) {
 		struct elect_leaders_response_replica_election_result *t =
 			&out->replica_election_results[i];
@@ -85,7 +89,7 @@ static void answer(struct forward *f)
 	for (size_t i = 0; i < n; i++) {
 		const Weir__ElectResult *one = r->elections->partitions[i];
 		struct elect_leaders_response_replica_election_result *t =
-			topic_slot(out, str_of(one->topic));
+			topic_slot(out, &slots, str_of(one->topic));
 		t->partition_result[t->n_partition_result++] =
 			(struct elect_leaders_response_partition_result){
 				one->partition, (int16_t)one->code,
@@ -93,20 +97,20 @@ static void answer(struct forward *f)
 						       : forward_message(q, one->code, one->message)
 			};
 	}
+	strmap_fini(&slots);
 }
 
 static struct elect_leaders_response_replica_election_result *
-topic_slot(struct elect_leaders_response *out, struct str topic)
+topic_slot(struct elect_leaders_response *out, struct strmap *slots, struct str topic)
 {
-	int32_t n = out->n_replica_election_results;
+	struct elect_leaders_response_replica_election_result *t = strmap_find(slots, topic);
 
-	/* Results come topic by topic, so the last slot nearly always is the one. */
-	for (int32_t i = n - 1; i >= 0; i--)
-		if (str_eq(out->replica_election_results[i].topic, topic))
-			return &out->replica_election_results[i];
-	out->replica_election_results[n].topic = topic;
-	out->n_replica_election_results++;
-	return &out->replica_election_results[n];
+	if (t)
+		return t;
+	t = &out->replica_election_results[out->n_replica_election_results++];
+	t->topic = topic;
+	strmap_put(slots, topic, t);
+	return t;
 }
 
 /* Older clients look only at the partitions. */

@@ -1,6 +1,7 @@
 #include "broker/core/authz/lockout.h"
 
 #include "common/base/text.h"
+#include "common/meta/security/acl_filters.h"
 
 #define PRINCIPAL_BYTES 1024
 
@@ -76,17 +77,22 @@ static void change_users(struct state *s, const Weir__AlterUsers *m)
 		(void)!users_apply(&s->users, m->users[i]);
 }
 
+/* Only the ACLs of the cluster resource make an administrator, so the others stay as they are. */
 static void change_acls(struct state *s, const Weir__AlterAcls *m)
 {
-	for (size_t i = 0; i < m->n_remove; i++) {
-		struct acl filter = acl_filter_of(m->remove[i]);
+	struct acl_filters filters;
 
-		for (int32_t k = meta_rows_n(s->acls) - 1; k >= 0; k--)
-			if (acl_matches(&filter, acl_at(s->acls, k)))
-				meta_rows_remove(&s->acls, k);
+	acl_filters_init(&filters, m->remove, m->n_remove, 0);
+	for (int32_t i = meta_rows_n(s->acls) - 1; m->n_remove > 0 && i >= 0; i--) {
+		const struct acl *a = acl_at(s->acls, i);
+
+		if (a->type == ACL_CLUSTER && acl_filters_find_first(&filters, a) >= 0)
+			meta_rows_remove(&s->acls, i);
 	}
+	acl_filters_fini(&filters);
 	for (size_t i = 0; i < m->n_create; i++)
-		(void)!acls_apply(&s->acls, m->create[i]);
+		if (m->create[i]->resource_type == ACL_CLUSTER)
+			(void)!acls_apply(&s->acls, m->create[i]);
 }
 
 static bool loses_last_admin(const struct authz_rules *rules, const struct state *now,

@@ -98,19 +98,19 @@ const struct conf_row *group_conf_row(struct str name)
 enum err group_conf_check(struct str name, struct str value, char *why, size_t cap)
 {
 	const struct conf_row *row = group_conf_row(name);
-	const char *near = conf_nearest(group_conf_rows, group_conf_n_rows, name);
-	const struct kafka_option *refused = kafka_option_find_group(name);
+	const struct kafka_option *refused;
+	const char *near;
 	struct text t;
 
 	if (row)
 		return conf_check(row, value, why, cap);
 	text_init(&t, why, cap);
-	if (refused) {
+	if ((refused = kafka_option_find_group(name))) {
 		text_printf(&t, "%s cannot be set: %s", refused->name, refused->why);
 		return ERR_UNSUPPORTED;
 	}
 	text_printf(&t, "Unknown group config name: %.*s", (int)name.n, name.at);
-	if (near)
+	if ((near = conf_nearest(group_conf_rows, group_conf_n_rows, name)))
 		text_printf(&t, "; did you mean %s?", near);
 	return ERR_NOT_FOUND;
 }

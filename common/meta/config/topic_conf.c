@@ -171,6 +171,11 @@ const struct conf_row *topic_conf_row(struct str name)
 	return NULL;
 }
 
+static bool names_replicas(const struct conf_row *row)
+{
+	return row->at == AT(text) && !topic_conf_is_extension(row);
+}
+
 /* What the row's type and range cannot say is checked by hand: policy words, a float's range, gzip
  * level 0 (which Kafka refuses). */
 enum err topic_conf_check(struct str name, struct str value, char *why, size_t cap)
@@ -193,6 +198,8 @@ enum err topic_conf_check(struct str name, struct str value, char *why, size_t c
 	}
 	if (row->at == AT(retention_bytes) && parse_i64(str_trim(value), &n) == ERR_OK && n < 0)
 		return ERR_OK; /* as in Kafka, any negative number means no limit */
+	if (names_replicas(row) && is_replica_list(str_trim(value)))
+		return ERR_OK; /* such lists are long, so a valid one is parsed only once */
 	if ((e = conf_check(row, value, why, cap)) != ERR_OK)
 		return e;
 	if (row->at == AT(cleanup_policy) && !policy_of(value, &v.is_deleted, &v.is_compacted)) {
@@ -200,8 +207,7 @@ enum err topic_conf_check(struct str name, struct str value, char *why, size_t c
 			    (int)value.n, value.at);
 		return ERR_INVALID;
 	}
-	if (row->at == AT(text) && !topic_conf_is_extension(row) &&
-	    !is_replica_list(str_trim(value))) {
+	if (names_replicas(row)) {
 		text_printf(&t, "%s: must be * or partition:broker pairs, as in 0:1,0:2",
 			    row->name);
 		return ERR_INVALID;
@@ -428,7 +434,8 @@ void topic_conf_set(struct topic_conf *c, struct str name, struct str value)
 	const struct conf_row *row = topic_conf_row(name);
 	char why[256];
 
-	if (row != NULL && conf_check(row, value, why, sizeof(why)) == ERR_OK)
+	if (row != NULL && row->at != AT(text) &&
+	    conf_check(row, value, why, sizeof(why)) == ERR_OK)
 		set_row(c, row, value);
 }
 

@@ -1,4 +1,6 @@
 /* ACLs as the controller decides them: one request, one batch, and an answer for each wish. */
+#include "common/base/prng.h"
+#include "common/meta/security/acl_filters.h"
 #include "common/wire/kerr.h"
 #include "tests/lib/test.h"
 #include "tests/story/ctlworld.h"
@@ -77,4 +79,44 @@ TEST(a_filter_takes_all_that_apply_to_a_name)
 	r = ctlworld_do(&w, &cmd);
 	EXPECT_EQ(r->acls->removed[0]->n_acls, 0);
 	ctlworld_fini(&w);
+}
+
+static char *draw_text(struct prng *prng, bool may_be_absent)
+{
+	static char texts[][4] = { "", "*", "a", "ab", "b" };
+
+	return may_be_absent && prng_below(prng, 3) == 0
+		       ? NULL
+		       : texts[prng_below(prng, ARRAY_LEN(texts))];
+}
+
+TEST(the_index_of_filters_agrees_with_a_scan)
+{
+	struct prng prng;
+
+	prng_seed(&prng, 1);
+	for (uint64_t round = 0; round < 5000; round++) {
+		const char *principal = draw_text(&prng, false);
+		Weir__AclRecord record = acl(principal, draw_text(&prng, false),
+					     round % 2 ? ACL_LITERAL : ACL_PREFIXED);
+		struct acl a = acl_of(&record);
+		Weir__AclFilter v[12], *list[ARRAY_LEN(v)];
+		struct acl_filters index;
+		int32_t first = -1;
+
+		for (size_t i = 0; i < ARRAY_LEN(v); i++) {
+			struct acl filter;
+
+			weir__acl_filter__init(list[i] = &v[i]);
+			v[i].resource = draw_text(&prng, true);
+			v[i].principal = draw_text(&prng, true);
+			v[i].pattern = ACL_ANY + (int32_t)prng_below(&prng, 4);
+			filter = acl_filter_of(&v[i]);
+			if (first < 0 && acl_matches(&filter, &a))
+				first = (int32_t)i;
+		}
+		acl_filters_init(&index, list, ARRAY_LEN(list), round);
+		EXPECT_EQ(acl_filters_find_first(&index, &a), first);
+		acl_filters_fini(&index);
+	}
 }

@@ -91,3 +91,34 @@ TEST(texts_are_bounded)
 	ctlworld_fini(&w);
 	mem_free(big);
 }
+
+TEST(a_throttle_is_written_once_for_each_topic_in_any_order_of_partitions)
+{
+	enum { TOPICS = 2, BROKERS = 2, MOVES = 40 };
+	Weir__ReassignPartitions m = WEIR__REASSIGN_PARTITIONS__INIT;
+	Weir__ReassignPartition moves[MOVES], *list[MOVES];
+	Weir__BrokerIds target = WEIR__BROKER_IDS__INIT;
+	char names[TOPICS][8] = { "topic-0", "topic-1" };
+	struct ctlworld w;
+	int64_t before;
+
+	one_broker(&w);
+	EXPECT_EQ(create(&w, TOPICS, MOVES / TOPICS, NULL), KERR_NONE);
+	ctlworld_register(&w, 2, NULL, true, false);
+	target.id = (int32_t[]){ 2 };
+	target.n_id = 1;
+	for (int32_t i = 0; i < MOVES; i++) {
+		weir__reassign_partition__init(list[i] = &moves[i]);
+		moves[i].topic = names[i % TOPICS];
+		moves[i].partition = i / TOPICS;
+		moves[i].replicas = &target;
+	}
+	m.partitions = list;
+	m.n_partitions = MOVES;
+	m.has_throttle = true;
+	m.throttle = 1000;
+	before = w.n_log;
+	EXPECT(ctlworld_do(&w, &(struct ctl_cmd){ .kind = CTL_REASSIGN, .reassign = &m }));
+	EXPECT_EQ(w.n_log - before, MOVES + 2 * (TOPICS + BROKERS));
+	ctlworld_fini(&w);
+}
