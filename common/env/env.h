@@ -277,6 +277,8 @@ struct peers_ops {
 	/* One frame made of n spans, moved; the seam puts its size in front.  Leaves at the end of
 	 * the turn together with whatever else was sent in it. */
 	void (*send)(struct conn *, const struct span *, int n);
+	/* Writes as much output as the socket takes now, without an event.  May be NULL. */
+	void (*flush)(struct conn *);
 	void (*pause)(struct conn *, bool); /* true: no frame event until false */
 	/* Move a conn to another actor of this process, unread frames and unsent output included:
 	 * moved(arg, conn) then runs there; until then nobody may touch the conn. */

@@ -448,6 +448,17 @@ static void net_close(struct conn *c)
 	detach(c);
 }
 
+/* The end of the turn reports a failure, and sends the rest. */
+static void net_flush(struct conn *c)
+{
+	bool more;
+
+	if (c->state != CONN_OPEN || c->blocked || c->failure != ERR_OK || !conn_has_output(c))
+		return;
+	c->failure = conn_flush(c, &more);
+	at_turn_end(c);
+}
+
 static int64_t net_pending(const struct conn *c)
 {
 	return c->out_bytes;
@@ -540,6 +551,7 @@ const struct peers_ops net_peers = {
 	.move = net_move,
 	.finish = net_finish,
 	.close = net_close,
+	.flush = net_flush,
 	.pending = net_pending,
 	.name = net_name,
 	.local_addr = net_local_addr,

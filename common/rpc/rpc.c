@@ -185,6 +185,12 @@ void rpc_send_raw(struct rpc *r, struct buf *b, uint32_t at, uint32_t n)
 		buf_put(b);
 }
 
+void rpc_flush(struct rpc *r)
+{
+	if (r->conn && r->env->peers->flush)
+		r->env->peers->flush(r->conn);
+}
+
 int64_t rpc_pending(const struct rpc *r)
 {
 	return r->conn ? r->env->peers->pending(r->conn) : 0;

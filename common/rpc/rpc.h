@@ -86,6 +86,7 @@ enum err rpc_push(struct rpc *, const ProtobufCMessage *);
  * leave. */
 void rpc_send_raw(struct rpc *, struct buf *, uint32_t at, uint32_t n);
 
+void rpc_flush(struct rpc *);            /* does not wait for the end of the turn */
 int64_t rpc_pending(const struct rpc *); /* output bytes not yet handed to the kernel */
 /* When bytes last arrived, even of an incomplete message; 0: never, or it is down. */
 int64_t rpc_get_heard_us(const struct rpc *);

@@ -173,6 +173,8 @@ struct ctl_result {
 	Weir__Response reply;                    /* its status points to the one above */
 	int32_t n_unclean;                       /* leaders chosen outside the ISR */
 	bool is_again;                           /* decided before; this is the answer of then */
+	void (*on_progress)(void *arg);          /* optional; must not affect the decision */
+	void *arg;
 	/* private: the state with the records so far */
 	const struct ctl *ctl;
 	const struct ctl_cmd *cmd;

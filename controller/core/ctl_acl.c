@@ -83,6 +83,7 @@ static bool emit_removals(struct ctl_result *r, const struct acl_filters *filter
 		int32_t filter = acl_filters_find_first(filters, acl_at(acls, i));
 		Weir__AclRecord *m;
 
+		report_progress(r);
 		if (filter < 0)
 			continue;
 		if (r->n_records == REMOVALS_MAX) {

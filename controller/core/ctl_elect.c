@@ -49,6 +49,7 @@ struct election election_of(const struct ctl_result *r, const struct image *im,
 	const struct image_partition *p = image_partition(t, partition);
 	struct topic_conf conf;
 
+	report_progress(r);
 	topic_conf_of(&r->ctl->options->topic, im, -1, t, &conf);
 	return (struct election){
 		.image = im,

@@ -8,12 +8,19 @@
 
 #define RECORD_OVERHEAD 64 /* a record's header in the log, and its timestamp */
 
+void report_progress(const struct ctl_result *r)
+{
+	if (r->on_progress != NULL)
+		r->on_progress(r->arg);
+}
+
 /* ---- records --------------------------------------------------------------------------------- */
 
 /* Cloned at the first need and caught up lazily: most commands have one part and never
  * pay for it. */
 const struct image *view(struct ctl_result *r)
 {
+	report_progress(r);
 	if (r->n_applied == r->n_records)
 		return r->scratch != NULL ? r->scratch : r->ctl->image;
 	if (r->scratch == NULL)
@@ -23,6 +30,7 @@ const struct image *view(struct ctl_result *r)
 
 		ASSERT(e == ERR_OK);
 		r->scratch->offset++;
+		report_progress(r);
 	}
 	return r->scratch;
 }
@@ -31,6 +39,7 @@ Weir__MetadataRecord *emit(struct ctl_result *r, Weir__MetadataRecord__BodyCase 
 {
 	Weir__MetadataRecord *m = arena_must(r->arena, sizeof(*m));
 
+	report_progress(r);
 	if (r->n_records == r->cap) {
 		int32_t cap = r->cap == 0 ? 16 : r->cap * 2;
 		Weir__MetadataRecord **v = arena_must(r->arena, (size_t)cap * sizeof(*v));
@@ -248,6 +257,7 @@ struct kerr_why because(struct ctl_result *r, enum kerr code, const char *fmt, .
 	va_start(ap, fmt);
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
+	report_progress(r);
 	return (struct kerr_why){ code, zdup(r, str_of(text)) };
 }
 

@@ -20,6 +20,9 @@
 #define PRODUCER_ID_BLOCK 1000
 
 const struct image *view(struct ctl_result *);
+/* Lets the shell send heartbeats during a long decision.  view, emit, because and election_of call
+ * it, so only a long loop without them has to. */
+void report_progress(const struct ctl_result *);
 
 /* Each emits one record and gives its body to be filled in before the next view(). */
 Weir__BrokerRecord *emit_broker(struct ctl_result *);

@@ -27,6 +27,7 @@ static void settle(struct parked *);
 static void reply(struct parked *);
 static void parked_free(struct parked *);
 static void on_deadline(void *arg);
+static void on_decision_progress(void *quorum);
 static void on_kick(struct nudge *);
 static void dump_stable(void *state, void (*each)(void *arg, const Weir__MetadataRecord *),
 			void *arg);
@@ -142,6 +143,8 @@ int32_t node_submit(struct node *n, const struct ctl_cmd *cmd, const struct aske
 	timer_init(&p->deadline, on_deadline, p);
 	arena_init(&p->arena, REPLY_ARENA_MAX);
 	ctl_result_init(&p->result, &p->arena);
+	p->result.on_progress = on_decision_progress;
+	p->result.arg = n->quorum;
 	links_await(n, &p->arena, cmd, &awaiting);
 	if (cmd->wall_ms && (n->ctl.image->remote_logs || cmd->kind == CTL_ALTER_TIER))
 		awaiting.cluster_ms = clocks_estimate_time(n);
@@ -164,6 +167,11 @@ int32_t node_submit(struct node *n, const struct ctl_cmd *cmd, const struct aske
 	if (p->end == n->stable->offset)
 		nudge_send(n->env, &n->kick);
 	return code;
+}
+
+static void on_decision_progress(void *quorum)
+{
+	quorum_keep_alive(quorum);
 }
 
 /* Replies that need not wait are sent by a mail to ourselves, because node_submit promises that
@@ -242,6 +250,7 @@ void node_append(struct node *n, Weir__MetadataRecord *const *v, int32_t count, 
 		node_log_record(n->ctl.image, v[i], by);
 		e = ctl_replay(&n->ctl, v[i]);
 		ASSERT(e == ERR_OK);
+		quorum_keep_alive(n->quorum);
 	}
 	ASSERT(n->ctl.image->controller_epoch == quorum_term(n->quorum));
 	for (int32_t at = 0, k; at < count; at += k) {

@@ -257,6 +257,8 @@ static void follow(struct node *n, int64_t end)
 		const struct mlog_entry *e = mlog_entry(n->log, n->stable->offset);
 		Weir__MetadataRecord *m = mlog_unpack(&n->scratch, e->at, e->n);
 
+		if (n->is_active)
+			quorum_keep_alive(n->quorum);
 		if (m != NULL && n->is_active && e->epoch == quorum_term(n->quorum))
 			counters_record(&n->tally, n->stable, m, env_wall_ms(n->env));
 		if (m != NULL && drops_credentials(n->stable, m))

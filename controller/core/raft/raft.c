@@ -146,6 +146,7 @@ static void dispatch(struct raft *r, const struct raft_event *ev, struct raft_ef
 {
 	switch (ev->kind) {
 	case RAFT_EV_TICK: take_tick(r, out); break;
+	case RAFT_EV_BUSY: raft_on_busy(r, out); break;
 	case RAFT_EV_MESSAGE: take_message(r, ev, out); break;
 	case RAFT_EV_PERSISTED: take_persisted(r, ev->seq, out); break;
 	case RAFT_EV_APPENDED: raft_on_appended(r, ev, out); break;

@@ -46,6 +46,7 @@ void raft_fini(struct raft *);
 
 enum raft_event_kind {
 	RAFT_EV_TICK,            /* wake_ms has come; more often does no harm */
+	RAFT_EV_BUSY,            /* the shell is at work and reads nothing; only sends messages */
 	RAFT_EV_MESSAGE,
 	RAFT_EV_PERSISTED,
 	RAFT_EV_APPENDED,        /* leader: a batch of its own went into the log's memory */

@@ -10,7 +10,7 @@
 #pragma once
 #include "controller/core/raft/raft.h"
 
-#define RAFT_SLOWDOWN_MAX 16 /* election timeouts that a candidate may wait for slow disks */
+#define RAFT_SLOWDOWN_MAX 16 /* election timeouts allowed for slow disks or a busy leader */
 
 /* raft.c */
 struct raft_msg *raft_send(struct raft *, struct raft_effects *, enum raft_msg_kind,
@@ -48,6 +48,7 @@ void raft_on_appended(struct raft *, const struct raft_event *, struct raft_effe
 void raft_on_append_reply(struct raft *, const struct raft_msg *, struct raft_effects *);
 void raft_on_progress(struct raft *, const struct raft_msg *);
 void raft_leader_tick(struct raft *, struct raft_effects *);
+void raft_on_busy(struct raft *, struct raft_effects *);
 void raft_leader_commit(struct raft *, struct raft_effects *);
 void raft_feed(struct raft *, struct raft_peer *, struct raft_effects *);
 void raft_peer_probe(struct raft_peer *, int64_t next);

@@ -26,7 +26,7 @@ void raft_lead(struct raft *r, struct raft_effects *out)
 	r->attempts = 0;
 	r->is_transfer = false;
 	r->term_start = r->log.end;
-	r->stalled_ms = RAFT_NEVER;
+	r->stalled_ms = r->busy_ms = RAFT_NEVER;
 	r->heartbeat_due_ms = r->now_ms + r->o.heartbeat_ms;
 	for (int32_t i = 0; i < r->n_peers; i++) {
 		struct raft_peer *p = &r->peers[i];
@@ -81,6 +81,19 @@ void raft_leader_tick(struct raft *r, struct raft_effects *out)
 	for (int32_t i = 0; i < r->n_peers; i++)
 		heartbeat(r, &r->peers[i], out);
 	raft_try_transfer(r, out);
+}
+
+/* An election would discard the work, and the next leader would get the same request. */
+void raft_on_busy(struct raft *r, struct raft_effects *out)
+{
+	if (r->role != RAFT_LEADER)
+		return;
+	r->heartbeat_due_ms = r->now_ms;
+	if (!has_majority(r))
+		return;
+	r->busy_ms = r->now_ms;
+	for (int32_t i = 0; i < r->n_peers; i++)
+		send_append(r, &r->peers[i], 0, 0, out);
 }
 
 void raft_on_append_reply(struct raft *r, const struct raft_msg *m, struct raft_effects *out)
@@ -236,14 +249,15 @@ static void heartbeat(struct raft *r, struct raft_peer *p, struct raft_effects *
 }
 
 /* "A leader steps down if an election timeout elapses without a successful round of heartbeats to
- * a majority of its cluster" (6.2). */
+ * a majority of its cluster" (6.2).  A busy leader has not read the responses yet. */
 static bool has_majority(const struct raft *r)
 {
+	bool was_busy = r->now_ms - r->busy_ms < r->o.election_min_ms;
+	int64_t timeout_ms = (was_busy ? RAFT_SLOWDOWN_MAX : 1) * r->o.election_min_ms;
 	int32_t n = raft_is_voter(r);
 
 	for (int32_t i = 0; i < r->n_peers; i++)
-		n += r->peers[i].is_voter &&
-		     r->now_ms - r->peers[i].contact_ms < r->o.election_min_ms;
+		n += r->peers[i].is_voter && r->now_ms - r->peers[i].contact_ms < timeout_ms;
 	return n >= raft_majority(r);
 }
 

@@ -362,6 +362,21 @@ static void on_tick(void *arg)
 	(void)quorum_step(arg, &ev);
 }
 
+void quorum_keep_alive(struct quorum *q)
+{
+	struct raft_event ev = { .kind = RAFT_EV_BUSY, .now_ms = env_mono_ms(q->env) };
+
+	if (!quorum_leads(q) || ev.now_ms < q->raft.heartbeat_due_ms + q->o->heartbeat_ms)
+		return;
+	raft_step(&q->raft, &ev, &q->fx);
+	send_all(q);
+	LIST_FOR (p, &q->peers, struct peer, in_quorum)
+		if (p->has_hello)
+			rpc_flush(p->rpc);
+	LIST_FOR (v, &q->visitors, struct visitor, in_quorum)
+		rpc_flush(v->rpc);
+}
+
 static void on_persisted(void *arg, int64_t seq)
 {
 	struct quorum *q = arg;

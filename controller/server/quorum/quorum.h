@@ -94,6 +94,8 @@ int64_t quorum_committed(const struct quorum *);
 bool quorum_is_current(const struct quorum *);
 /* The leader put a batch into the log: raft hears of it at the end of the turn. */
 void quorum_appended(struct quorum *);
+/* Sends a leader's overdue heartbeats in the middle of long work.  Cheap, and causes no event. */
+void quorum_keep_alive(struct quorum *);
 /* The node's snapshot was saved; the log's start may have moved. */
 void quorum_snapshot_saved(struct quorum *);
 

@@ -359,6 +359,42 @@ TEST(a_leader_neither_steps_down_nor_resends_while_its_append_arrives)
 	raft_fini(&r);
 }
 
+/* Returns the number of heartbeats at the end. */
+static int32_t stay_busy(int64_t from_ms, int64_t until_ms)
+{
+	for (int64_t now_ms = from_ms; now_ms <= until_ms; now_ms += 100) {
+		step((struct raft_event){ .kind = RAFT_EV_BUSY, .now_ms = now_ms });
+		EXPECT(!out.role_changed && !out.commit_moved && out.persist == 0);
+	}
+	return out.n;
+}
+
+TEST(a_busy_leader_sends_heartbeats_and_then_has_one_timeout_for_the_responses)
+{
+	lead(3);
+	EXPECT_EQ(stay_busy(2100, 4000), 2);
+	EXPECT_EQ(out.sent[0].msg.kind, RAFT_APPEND);
+	tick(4001);
+	EXPECT_EQ(r.role, RAFT_LEADER);
+	tick(4000 + r.o.election_min_ms);
+	EXPECT_EQ(r.role, RAFT_FOLLOWER);
+	EXPECT_EQ(stay_busy(4400, 4400), 0);
+	raft_fini(&r);
+}
+
+TEST(neither_a_pause_nor_endless_work_prolongs_a_term)
+{
+	const int64_t begins_ms[] = { 2100, 3000 }, ends_ms[] = { 20000, 3000 };
+
+	for (size_t i = 0; i < ARRAY_LEN(begins_ms); i++) {
+		lead(3);
+		EXPECT_EQ(stay_busy(begins_ms[i], ends_ms[i]), 0);
+		tick(ends_ms[i]);
+		EXPECT_EQ(r.role, RAFT_FOLLOWER);
+		raft_fini(&r);
+	}
+}
+
 TEST(a_repeated_chunk_causes_no_further_chunk)
 {
 	struct raft_msg m;

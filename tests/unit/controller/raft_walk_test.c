@@ -123,6 +123,8 @@ static void something_happens(bool with_disks, bool with_voters)
 		raftworld_event(&w, id,
 				&(struct raft_event){ .kind = RAFT_EV_PARTIAL_MESSAGE,
 						      .peer = (int32_t)(1 + below(w.n)) });
+	if (w.nodes[id].is_up && one_in(4))
+		raftworld_event(&w, id, &(struct raft_event){ .kind = RAFT_EV_BUSY });
 	switch (below(11)) {
 	case 0: cut_network(); break;
 	case 1:

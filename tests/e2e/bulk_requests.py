@@ -1,0 +1,126 @@
+#!/usr/bin/python3
+"""bulk_requests.py - a request with thousands of entries neither ends a node nor deposes the active controller."""
+import os
+import sys
+import time
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib.cluster import Cluster, expect, expect_eq, main, test
+from lib.msg import call
+
+LIMIT = 10_000
+INVALID_CONFIG, INVALID_REQUEST, POLICY_VIOLATION = 40, 42, 44
+ANY, TOPIC, MATCH, READ, ALLOW = 1, 2, 2, 3, 3
+SET, APPEND, SUBTRACT = 0, 2, 3
+THROTTLED = "leader.replication.throttled.replicas"
+WITH_ACLS = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS"}
+
+
+def list_codes(results):
+    return [result["error_code"] for result in results]
+
+
+def make_topic(name, partitions=1, configs=None):
+    return {"name": name, "num_partitions": partitions, "replication_factor": 1,
+            "configs": [{"name": key, "value": value} for key, value in (configs or {}).items()]}
+
+
+def create_topics(c, topics, **fields):
+    return list_codes(call(c, "CreateTopics", 4, topics=topics, **fields)["topics"])
+
+
+def join_replicas(partitions):
+    return ",".join(f"{partition}:1" for partition in partitions)
+
+
+def create_acls(c, principal, n):
+    for first in range(0, n, 1000):
+        creations = [{"resource_type": TOPIC, "resource_name": f"t{i:05}", "principal": principal, "host": "*",
+                      "operation": READ, "permission_type": ALLOW} for i in range(first, first + 1000)]
+        expect_eq(set(list_codes(call(c, "CreateAcls", 1, creations=creations)["results"])), {0}, "codes of new ACLs")
+
+
+def delete_acls(c, prefix, n, **fields):
+    filters = [{"resource_type_filter": TOPIC, "resource_name_filter": f"{prefix}{i:05}", "operation": ANY,
+                "permission_type": ANY, **fields} for i in range(n)]
+    return call(c, "DeleteAcls", 1, filters=filters)["filter_results"]
+
+
+@test
+def each_of_many_filters_deletes_its_acl():
+    with Cluster(1, conf=WITH_ACLS) as c:
+        create_acls(c, "User:old", LIMIT)
+        create_acls(c, "User:new", 1000)
+        expect_eq(set(list_codes(delete_acls(c, "t", LIMIT, pattern_type_filter=MATCH))), {POLICY_VIOLATION}, "codes of a long search")
+        expect_eq(set(list_codes(delete_acls(c, "t", LIMIT))), {INVALID_REQUEST}, "codes for too many ACLs")
+        results = delete_acls(c, "t", LIMIT, principal_filter="User:old")
+        deleted = [[acl["resource_name"] for acl in result["matching_acls"]] for result in results]
+        expect(deleted == [[f"t{i:05}"] for i in range(LIMIT)], f"wrong results, starting with {results[:2]}")
+        left = call(c, "DescribeAcls", 1, resource_type_filter=ANY, operation=ANY, permission_type=ANY)["resources"]
+        expect_eq([acl["principal"] for resource in left for acl in resource["acls"]], ["User:new"] * 1000, "the remaining ACLs")
+
+
+@test
+def a_request_that_outlasts_the_election_timeout_causes_no_election():
+    with Cluster(1, conf=WITH_ACLS, controllers=3) as c:
+        create_acls(c, "User:a", LIMIT)
+        epoch = c.json("quorum", "status")["epoch"]
+        for n in (100, 200, 400, 800, 1600, 3400):
+            began = time.monotonic()
+            expect_eq(set(list_codes(delete_acls(c, "x", n, pattern_type_filter=MATCH))), {0}, f"codes of {n} filters")
+            if time.monotonic() - began > 1:    # long enough on this machine and build
+                break
+        expect_eq(c.json("quorum", "status")["epoch"], epoch, "the quorum's epoch")
+
+
+@test
+def a_huge_partition_count_is_refused_after_another_topic():
+    with Cluster(1) as c:
+        topics = [make_topic("a"), make_topic("huge", 2**31 - 1), make_topic("b")]
+        expect_eq(create_topics(c, topics), [0, POLICY_VIOLATION, 0], "codes of new topics")
+        growth = [{"name": name, "count": count, "assignments": None} for name, count in (("a", 4), ("b", 2**31 - 1))]
+        results = call(c, "CreatePartitions", 1, topics=growth, timeout_ms=30000)["results"]
+        expect_eq(list_codes(results), [0, POLICY_VIOLATION], "codes of new partitions")
+
+
+@test
+def refused_topics_do_not_exhaust_the_controllers_memory():
+    contradiction = {"min.compaction.lag.ms": "2", "max.compaction.lag.ms": "1"}
+    with Cluster(1) as c:
+        topics = [make_topic(f"t{i}", LIMIT, contradiction) for i in range(1000)]
+        expect_eq(set(create_topics(c, topics)), {INVALID_CONFIG}, "codes for wrong configs")
+        expect_eq(set(create_topics(c, [make_topic("same")] * LIMIT)), {INVALID_REQUEST}, "codes for one repeated name")
+
+
+@test
+def a_dry_run_has_the_size_limit_of_the_real_request():
+    configs = {THROTTLED: join_replicas(range(4000))}
+    with Cluster(1) as c:
+        for validate_only in (True, False):
+            codes = create_topics(c, [make_topic(f"t{i}", 1, configs) for i in range(350)], validate_only=validate_only)
+            expect_eq(set(codes), {POLICY_VIOLATION}, f"codes with validate_only={validate_only}")
+
+
+@test
+def long_lists_are_appended_and_subtracted():
+    resource = {"resource_type": TOPIC, "resource_name": "t"}
+    with Cluster(1) as c:
+        c.create("t", rf=1)
+        for operation, partitions in ((SET, range(3000)), (APPEND, range(2000, 4000)), (SUBTRACT, range(0, 4000, 2))):
+            configs = [{"name": THROTTLED, "config_operation": operation, "value": join_replicas(partitions)}]
+            call(c, "IncrementalAlterConfigs", 1, resources=[{**resource, "configs": configs}])
+        result = call(c, "DescribeConfigs", 1, resources=[{**resource, "configuration_keys": [THROTTLED]}])["results"][0]
+        expect(result["configs"][0]["value"] == join_replicas(range(1, 4000, 2)), "the list is wrong")
+
+
+@test
+def election_results_are_grouped_by_topic():
+    with Cluster(1) as c:
+        named = [{"topic": f"t{i}", "partitions": [partition]} for partition in (0, 1) for i in range(LIMIT)]
+        results = call(c, "ElectLeaders", 1, topic_partitions=named)["replica_election_results"]
+        got = [(result["topic"], [p["partition_id"] for p in result["partition_result"]]) for result in results]
+        expect(got == [(f"t{i}", [0, 1]) for i in range(LIMIT)], f"wrong results, starting with {got[:2]}")
+
+
+if __name__ == "__main__":
+    main()
