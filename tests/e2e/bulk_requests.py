@@ -5,7 +5,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from lib.cluster import Cluster, expect, expect_eq, main, test
+from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.msg import call
 
 LIMIT = 10_000
@@ -120,6 +120,33 @@ def election_results_are_grouped_by_topic():
         results = call(c, "ElectLeaders", 1, topic_partitions=named)["replica_election_results"]
         got = [(result["topic"], [p["partition_id"] for p in result["partition_result"]]) for result in results]
         expect(got == [(f"t{i}", [0, 1]) for i in range(LIMIT)], f"wrong results, starting with {got[:2]}")
+
+
+@test
+def metadata_creates_and_describes_a_repeated_topic_once():
+    with Cluster(1, conf={"auto.create.topics.enable": "true"}) as c:
+        def describe(topics):
+            return call(c, "Metadata", 12, topics=topics * LIMIT, allow_auto_topic_creation=True)["topics"]
+        names = [{"name": "a"}, {"name": "b"}]
+        wait_for(lambda: list_codes(describe(names)) == [0, 0], 30, "two new topics")
+        ids = [{"name": None, "topic_id": topic["topic_id"]} for topic in describe(names)]
+        expect_eq([topic["name"] for topic in describe(ids)], ["a", "b"], "topics by id")
+
+
+@test
+def offsets_that_fit_no_response_are_refused():
+    committed = [{"name": "t", "partitions": [{"partition_index": 0, "committed_offset": 0, "committed_metadata": "x" * 4000}]}]
+    with Cluster(1) as c:
+        def commit():
+            call(c, "FindCoordinator", 1, key="g")
+            return list_codes(call(c, "OffsetCommit", 7, group_id="g", topics=committed)["topics"][0]["partitions"]) == [0]
+
+        def fetch(n):
+            return call(c, "OffsetFetch", 7, group_id="g", topics=[{"name": "t", "partition_indexes": [0] * n}])
+        c.create("t", rf=1)
+        wait_for(commit, 30, "the commit")
+        expect_eq(fetch(300_000)["error_code"], INVALID_REQUEST, "the code for 1.2 GB of metadata")
+        expect_eq([len(p["metadata"]) for p in fetch(2)["topics"][0]["partitions"]], [4000] * 2, "sizes of the metadata")
 
 
 if __name__ == "__main__":

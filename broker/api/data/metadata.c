@@ -8,6 +8,7 @@
 #include "broker/client/authz.h"
 #include "broker/client/request_audit.h"
 #include "broker/shard/base/ctl.h"
+#include "common/base/map.h"
 #include "common/meta/replica_dirs.h"
 #include "common/meta/topic_names.h"
 #include "kafka/metadata.h"
@@ -27,8 +28,46 @@ static void fill_partition(struct req *, const struct image_partition *,
 static bool create_missing(struct req *);
 static void created(struct ctl_call *);
 
+static bool is_by_id(const struct metadata_request_topic *t)
+{
+	return str_null(t->name) || !uuid_is_zero(t->topic_id);
+}
+
+/* As in Kafka.  Otherwise a small request could need any amount of memory, and the controller would
+ * refuse to create a repeated topic. */
+static void drop_repeated_topics(struct req *q)
+{
+	struct metadata_request *in = q->in;
+	struct strmap names, ids;
+	int32_t n = 0;
+
+	if (in->n_topics < 2)
+		return;
+	strmap_init(&names, q->shard->partitions.seed);
+	strmap_init(&ids, names.seed);
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		struct metadata_request_topic *t = &in->topics[n];
+		struct strmap *seen = &names;
+		struct str key = in->topics[i].name;
+
+		*t = in->topics[i];
+		if (is_by_id(t)) {
+			seen = &ids;
+			key = (struct str){ (const char *)t->topic_id.b, sizeof(t->topic_id.b) };
+		}
+		if (strmap_find(seen, key))
+			continue;
+		strmap_put(seen, key, t);
+		n++;
+	}
+	in->n_topics = n;
+	strmap_fini(&names);
+	strmap_fini(&ids);
+}
+
 enum api_ret handle_metadata(struct req *q)
 {
+	drop_repeated_topics(q);
 	if (create_missing(q) || metadata_hold(q, answer))
 		return API_WAIT;
 	fill(q);
@@ -124,7 +163,7 @@ static void fill_asked(struct req *q, const struct metadata_request *in,
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		const struct metadata_request_topic *ask = &in->topics[i];
 		struct metadata_response_topic *t = &out->topics[i];
-		bool by_id = str_null(ask->name) || !uuid_is_zero(ask->topic_id);
+		bool by_id = is_by_id(ask);
 		const struct image_topic *topic = api_topic(q, ask->name, ask->topic_id);
 		if (by_id && q->head.api_version < 12) {
 			t->name = ask->name;

@@ -12,6 +12,7 @@
 #include "broker/coord/group/lag.h"
 #include "broker/coord/group/share_groups.h"
 #include "broker/coord/share/share_conf.h"
+#include "common/base/map.h"
 #include "common/base/order.h"
 #include "kafka/describe_share_group_offsets.h"
 
@@ -110,13 +111,19 @@ static void add_topic(struct description *d, described_group *g, struct str name
 	}
 }
 
-static const struct share_group_topic *find_topic(const struct share_group_summary *s,
-						  struct str name)
+static void add_named_topics(struct description *d, const requested_group *in,
+			     const struct share_group_summary *s, described_group *to)
 {
+	struct strmap stored;
+
+	strmap_init(&stored, d->q->shard->partitions.seed);
 	for (int32_t i = 0; i < s->n_topics; i++)
-		if (str_eq(s->topics[i].name, name))
-			return &s->topics[i];
-	return NULL;
+		strmap_put(&stored, s->topics[i].name, &s->topics[i]);
+	for (int32_t i = 0; i < in->n_topics; i++)
+		add_topic(d, to, in->topics[i].topic_name, in->topics[i].partitions,
+			  in->topics[i].n_partitions,
+			  strmap_find(&stored, in->topics[i].topic_name));
+	strmap_fini(&stored);
 }
 
 /* A topic counts as a partition too, because it may have none. */
@@ -145,9 +152,8 @@ static void add_group(struct description *d, const requested_group *in,
 	d->n_partitions += n;
 	to->topics = schema_new(&describe_share_group_offsets_response_topic_schema, &d->q->arena,
 				in->n_topics < 0 ? s->n_topics : in->n_topics);
-	for (int32_t i = 0; i < in->n_topics; i++)
-		add_topic(d, to, in->topics[i].topic_name, in->topics[i].partitions,
-			  in->topics[i].n_partitions, find_topic(s, in->topics[i].topic_name));
+	if (in->n_topics > 0)
+		add_named_topics(d, in, s, to);
 	for (int32_t i = 0; in->n_topics < 0 && i < s->n_topics; i++) {
 		const struct share_group_topic *t = &s->topics[i];
 

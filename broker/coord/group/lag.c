@@ -83,6 +83,7 @@ struct survey {
 	const struct image *image;
 	const struct broker_conf *conf;
 	struct source *sources;
+	struct strmap by_topic;
 	int64_t now_ms;
 	bool only_troubled, is_left;
 };
@@ -91,17 +92,17 @@ struct survey {
 static struct source *source_of(struct survey *s, struct str topic)
 {
 	struct arena *mem = s->ask->arena;
-	struct source *new;
+	struct source *new = strmap_find(&s->by_topic, topic);
 
-	for (struct source *have = s->sources; have; have = have->next)
-		if (str_eq(have->topic->name, topic))
-			return have;
+	if (new)
+		return new;
 	new = arena_must(mem, sizeof(*new));
 	if (!(new->topic = image_topic_named(s->image, topic)))
 		return NULL;
 	new->name = (char *)(uintptr_t)arena_printf(mem, "%.*s", (int)topic.n, topic.at).at;
 	new->assigned = arena_must(mem, (size_t)new->topic->n_partitions + 1);
 	new->is_read = s->from->type->reads(s->from, topic);
+	strmap_put(&s->by_topic, new->topic->name, new);
 	new->next = s->sources;
 	return s->sources = new;
 }
@@ -223,17 +224,18 @@ static void add_partitions(struct coord *c, struct coord_request *a, struct lag_
 		.only_troubled = ((const Weir__DescribeLag *)a->in)->only_troubled,
 	};
 
+	strmap_init(&s.by_topic, from->offsets.topics.seed);
 	STRMAP_FOR (slot, &from->offsets.topics)
 		(void)source_of(&s, slot->key);
 	if (!s.only_troubled)
 		from->type->list_assigned(from, note_assigned, &s);
-	if (g->said.share) {
+	if (g->said.share)
 		add_share_partitions(&s);
-		return;
-	}
-	for (const struct source *t = s.sources; t; t = t->next)
-		for (int32_t p = 0; p < t->topic->n_partitions; p++)
-			add_partition(&s, t, p);
+	else
+		for (const struct source *t = s.sources; t; t = t->next)
+			for (int32_t p = 0; p < t->topic->n_partitions; p++)
+				add_partition(&s, t, p);
+	strmap_fini(&s.by_topic);
 }
 
 static void add_awaited(struct coord_request *a, struct lag_group *g,

@@ -15,6 +15,7 @@
 /* How long an OffsetFetch waits for a transaction's marker, which mostly follows in milliseconds.
  * That saves the client its retry backoff. */
 #define STABLE_WAIT_MS 100
+#define FETCH_BYTES_MAX ((size_t)256 << 20) /* of memory; no frame could hold the response */
 
 static enum kerr may_commit(struct coord *, const struct coord_request *);
 static bool delay_until_stable(struct coord *, struct coord_request *, const struct coord_group *);
@@ -209,6 +210,11 @@ static enum kerr may_fetch(const struct coord_group *g, const struct offset_fetc
 	return g->type->may_fetch(g, in->member_id, in->member_epoch);
 }
 
+static bool is_response_too_large(const struct coord_request *a)
+{
+	return a->arena->used_bytes > FETCH_BYTES_MAX;
+}
+
 /* What a group did not commit, or a group that does not exist, is an answer, too: -1. */
 void coord_fetch_offsets(struct coord *c, struct coord_request *a)
 {
@@ -236,7 +242,9 @@ void coord_fetch_offsets(struct coord *c, struct coord_request *a)
 		for (int32_t i = 0; i < in->n_topics; i++)
 			fetch_topic(c, a, g, &in->topics[i], &out->topics[i]);
 	}
-	coord_respond(a, KERR_NONE);
+	if (is_response_too_large(a))
+		out->n_topics = 0;
+	coord_respond(a, is_response_too_large(a) ? KERR_INVALID_REQUEST : KERR_NONE);
 }
 
 static bool is_undecided(const struct coord *c, const struct coord_request *a,
@@ -305,7 +313,8 @@ static struct offset_fetch_response_group_partition found(struct coord_request *
 		.partition_index = partition,
 		.committed_offset = e ? e->offset : -1,
 		.committed_leader_epoch = e ? e->leader_epoch : -1,
-		.metadata = e ? arena_str(a->arena, e->metadata) : STR(""),
+		.metadata =
+			e && !is_response_too_large(a) ? arena_str(a->arena, e->metadata) : STR(""),
 	};
 }
 
