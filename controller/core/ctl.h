@@ -180,6 +180,7 @@ struct ctl_result {
 	const struct ctl_cmd *cmd;
 	struct image *scratch;
 	int32_t n_applied;
+	int32_t n_placed;                        /* partitions, also of topics refused later */
 	int32_t n_measured;                      /* records that `bytes` counts */
 	int64_t bytes;
 };

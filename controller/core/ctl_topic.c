@@ -166,8 +166,8 @@ static struct kerr_why check_required_configs(struct ctl_result *r, const Weir__
 	return w;
 }
 
-/* Everything is checked before the first record is emitted.  Placement comes after the configs:
- * it is costly, and a refused topic does not count towards the limit of the request. */
+/* Everything is checked before the first record is emitted.  Placement is costly, so it comes
+ * after the configs. */
 struct kerr_why create_topic(struct ctl_result *r, const Weir__CreateTopic *m, struct prng *prng,
 			     struct placer *placer, Weir__TopicResult *out)
 {
@@ -375,7 +375,7 @@ static struct kerr_why check_partition_count(struct ctl_result *r, int64_t n)
 		return WHY(KERR_POLICY_VIOLATION,
 			   "%lld partitions at once are too many: the limit is %d.", (long long)n,
 			   REQUEST_PARTITIONS_MAX);
-	if (r->n_records + n > REQUEST_PARTITIONS_MAX)
+	if (i32_max(r->n_records, r->n_placed) + n > REQUEST_PARTITIONS_MAX)
 		return WHY(KERR_POLICY_VIOLATION,
 			   "One request may create %d topics, partitions and configs in all: send "
 			   "this topic in another request.",
@@ -404,6 +404,7 @@ static struct kerr_why plan_placed(struct ctl_result *r, const struct image_topi
 			   "Unable to replicate the partition %d time(s): All brokers are "
 			   "currently fenced.",
 			   rf);
+	r->n_placed += partitions;
 	plan->n = partitions;
 	plan->replicas = arena_must(r->arena, (size_t)partitions * sizeof(*plan->replicas));
 	place(r, topic, rf, placer, plan);

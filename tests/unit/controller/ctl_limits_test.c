@@ -122,3 +122,27 @@ TEST(a_throttle_is_written_once_for_each_topic_in_any_order_of_partitions)
 	EXPECT_EQ(w.n_log - before, MOVES + 2 * (TOPICS + BROKERS));
 	ctlworld_fini(&w);
 }
+
+TEST(a_topic_that_is_refused_after_its_placement_counts_towards_the_limit)
+{
+	Weir__CreateTopics m = WEIR__CREATE_TOPICS__INIT;
+	Weir__RestoredTopic invalid = WEIR__RESTORED_TOPIC__INIT;
+	Weir__CreateTopic topics[2], *list[2];
+	char names[2][2] = { "a", "b" };
+	const Weir__Response *r;
+	struct ctlworld w;
+
+	for (size_t i = 0; i < ARRAY_LEN(topics); i++) {
+		weir__create_topic__init(list[i] = &topics[i]);
+		topics[i].name = names[i];
+		topics[i].partitions = 6000;
+		topics[i].restored = &invalid;
+	}
+	m.topics = list;
+	m.n_topics = ARRAY_LEN(list);
+	one_broker(&w);
+	r = ctlworld_do(&w, &(struct ctl_cmd){ .kind = CTL_CREATE_TOPICS, .create_topics = &m });
+	EXPECT_EQ(r->topics->topics[0]->code, KERR_INVALID_REQUEST);
+	EXPECT_EQ(r->topics->topics[1]->code, KERR_POLICY_VIOLATION);
+	ctlworld_fini(&w);
+}
