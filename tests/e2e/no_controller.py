@@ -11,11 +11,15 @@ import os
 import pathlib
 import subprocess
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from disks import tampered
 from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, require_tools, test, wait_for
+from lib.ports import free_base_port
+from lib.proxied import Proxy
+from lib.tier import Tiered, write_records
 from lib.web import CONTROLLER_CONF, get
 
 UNREACHABLE = 3
@@ -35,10 +39,10 @@ def run_all(c, lines):
 
 
 @contextlib.contextmanager
-def start(c, *words):
+def start(c, *words, address=None):
     """Yields the process and the file that has its stdout and stderr."""
     path = pathlib.Path(c.dir, "output")
-    with path.open("w") as output, subprocess.Popen([WEIR, *words, "-b", c.nodes[1]["address"]], stdout=output, stderr=output) as process:
+    with path.open("w") as output, subprocess.Popen([WEIR, *words, "-b", address or c.nodes[1]["address"]], stdout=output, stderr=output) as process:
         try:
             yield process, path
         finally:
@@ -50,14 +54,40 @@ def stop_controller(c):
     wait_for(lambda: "no controller" in c.weir("topics", "list").stderr, 30, "the brokers to lose the controller")
 
 
+class ControllerKiller(Proxy):
+    """Relays to broker 1, and kills the controller between two of a command's requests to it."""
+
+    def __init__(self, c):
+        super().__init__(free_base_port(), int(c.nodes[1]["address"].rsplit(":", 1)[1]))
+        self.cluster, self.n_left, self.before_request = c, -1, self.count_request
+        self.has_killed = threading.Event()
+
+    def kill_after(self, n_requests):
+        self.has_killed.clear()
+        self.n_left = n_requests
+
+    def count_request(self, api):
+        if api != "WeirControl":
+            return
+        self.n_left -= 1
+        if self.n_left == -1:
+            self.cluster.weir("topics", "list", "-b", self.cluster.nodes[1]["address"])    # responds after the earlier requests
+            stop_controller(self.cluster)
+            self.has_killed.set()
+
+    def restart_controller(self):
+        self.cluster.restart(101)
+        wait_for(lambda: self.cluster.weir("replicas", "status", check=False).returncode == 0, 30, "the controller to be back")
+
+
 @contextlib.contextmanager
-def start_stuck_move(c, *flags):
+def start_stuck_move(c, *flags, address=None):
     """A move of t-0 from broker 1 to broker 2, which would take hours."""
     records = pathlib.Path(c.dir, "records")
     records.write_text(("a" * 1000 + "\n") * 20000)
     c.weir("topics", "create", "t", "--replicas", "1")
     c.weir("topics", "produce", "t", str(records))
-    with start(c, "replicas", "reassign", "--topics", "t", "--to", "2", "--throttle", "1kB/s", *flags) as (process, output):
+    with start(c, "replicas", "reassign", "--topics", "t", "--to", "2", "--throttle", "1kB/s", *flags, address=address) as (process, output):
         wait_for(lambda: "moves" in output.read_text(), 30, "the move to begin")
         yield process, output
 
@@ -102,6 +132,34 @@ def a_move_is_not_done_because_the_controller_is_gone():
         c.weir("configs", "unset", "topics/t", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
         expect_eq(process.wait(60 * PATIENCE), 0, f"exit code after {output.read_text()}")
         expect_eq(c.partition("t")["replicas"], [2], "replicas when the command has ended")
+
+
+@test
+def a_wait_for_a_move_survives_the_controllers_death_before_any_request():
+    with Cluster(2) as c, ControllerKiller(c) as proxy, start_stuck_move(c, address=proxy.address) as (process, output):
+        for n_requests in (2, 3, 3):    # each poll has two requests
+            proxy.kill_after(n_requests)
+            expect(proxy.has_killed.wait(30 * PATIENCE), f"the command sent no more requests: {output.read_text()}")
+            proxy.restart_controller()
+        c.weir("configs", "unset", "topics/t", "leader.replication.throttled.replicas", "follower.replication.throttled.replicas")
+        expect_eq(process.wait(60 * PATIENCE), 0, f"exit code after {output.read_text()}")
+
+
+@test
+def a_brokers_metadata_never_passes_for_the_controllers_that_died_during_a_command():
+    with Tiered(1) as c, ControllerKiller(c) as proxy:
+        c.create_tiered("t")
+        write_records(c, "t", range(10))
+        c.wait_uploaded("t", 10)
+        for line, n_requests in (("topics list", 1), ("tier verify", 1), ("tier verify", 2), ("tier verify", 3)):
+            proxy.kill_after(n_requests)
+            with start(c, *line.split(), "--timeout", "2", address=proxy.address) as (process, output):
+                code, text = process.wait(60 * PATIENCE), output.read_text()
+            expect(proxy.has_killed.wait(30 * PATIENCE), f"{line} sent at most {n_requests} requests: {text}")
+            expect_eq(code, 0 if line == "topics list" else UNREACHABLE, f"{line} after {n_requests} requests: {text}")
+            expect("controller" in text and not any(claim in text for claim in ("deleted", "no remote records", "owner")),
+                   f"{line} after {n_requests} requests: {text}")
+            proxy.restart_controller()
 
 
 @test

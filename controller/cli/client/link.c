@@ -27,6 +27,7 @@
 #define ANSWER_SPARE_MS 2000 /* beyond the request's own timeout */
 #define PAUSE_SHARE 10       /* of the time waited so far: what the next try waits for */
 #define SEARCH_AGAIN (-1)    /* instead of an exit code: see cli.connect_until_ms */
+#define STATE_ATTEMPTS 8
 #define NOT_SERVING                                                                                \
 	"too many connections, or a broker that no controller has accepted (see its log)"
 
@@ -68,6 +69,56 @@ int link_read_metadata(struct cli *cli, enum metadata_need need, const Weir__Req
 	int code = call(cli, need, request, what, out);
 
 	return code ? code : check_status(cli, *out, what);
+}
+
+/* Only controllers set answered_by. */
+static bool has_same_source(const Weir__Status *a, const Weir__Status *b)
+{
+	return a->has_answered_by == b->has_answered_by && a->answered_by == b->answered_by &&
+	       is_from_standby(a) == is_from_standby(b);
+}
+
+static int describe_controller(struct cli *cli, enum metadata_need need, Weir__Response **out)
+{
+	Weir__DescribeController describe = WEIR__DESCRIBE_CONTROLLER__INIT;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	int code;
+
+	request.body_case = WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER;
+	request.describe_controller = &describe;
+	/* A new link then requests the snapshot too, which saves a round trip. */
+	cli->reads_state = true;
+	code = link_read_metadata(cli, need, &request, "describe the controller", out);
+	cli->reads_state = false;
+	if (!code && (*out)->body_case != WEIR__RESPONSE__BODY_CONTROLLER)
+		return link_fail_unexpected(cli, "describe the controller");
+	return code;
+}
+
+int link_read_state(struct cli *cli, enum metadata_need need, Weir__ReadSnapshot *read,
+		    struct link_state *out)
+{
+	static const char what[] = "read the cluster's metadata";
+	Weir__Request request = WEIR__REQUEST__INIT;
+	Weir__Response *state, *snapshot;
+	int code;
+
+	request.body_case = WEIR__REQUEST__BODY_READ_SNAPSHOT;
+	request.read_snapshot = read;
+	for (int i = 0; i < STATE_ATTEMPTS; i++) {
+		if ((code = describe_controller(cli, need, &state)) ||
+		    (code = link_read_metadata(cli, need, &request, what, &snapshot)))
+			return code;
+		if (snapshot->body_case != WEIR__RESPONSE__BODY_SNAPSHOT)
+			return link_fail_unexpected(cli, what);
+		*out = (struct link_state){ state->controller, snapshot->snapshot };
+		if (has_same_source(state->status, snapshot->status))
+			return CLI_OK;
+	}
+	return cli_fail(cli, CLI_UNREACHABLE,
+			"%s: the active controller changed during each of %d attempts; see: weir "
+			"quorum describe",
+			what, STATE_ATTEMPTS);
 }
 
 /* An older controller says the one, an older broker on the way to it the other. */
@@ -228,7 +279,7 @@ static enum err ask_link(struct cli *cli, const Weir__Request *request, int64_t 
 	cli->link->probed = NULL;
 	if (probed && request->body_case == WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER)
 		return link_copy_response(cli, probed, out);
-	if (cli->link->is_read) { /* view_load asks for nothing else in between */
+	if (cli->link->is_read) { /* link_read_state sends nothing in between */
 		ASSERT(request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT);
 		cli->link->is_read = false;
 		if ((e = link_receive(cli, cli->link, deadline_ms, out)) ||

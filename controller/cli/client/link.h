@@ -26,6 +26,15 @@ enum metadata_need {
 must_check int link_read_metadata(struct cli *, enum metadata_need, const Weir__Request *,
 				  const char *what, Weir__Response **);
 
+struct link_state {
+	Weir__ControllerState *controller; /* tells whether the snapshot is complete and current */
+	Weir__Snapshot *snapshot;
+};
+/* Reads both from one node in one role.  Two separate reads would not: a standby or a broker can
+ * stand in for the controller between them. */
+must_check int link_read_state(struct cli *, enum metadata_need, Weir__ReadSnapshot *,
+			       struct link_state *);
+
 /* link_call for a request that older controllers and brokers do not know: *is_known is false then,
  * the code CLI_OK, and nothing was said. */
 must_check int link_try(struct cli *, const Weir__Request *, const char *what, bool *is_known,

@@ -100,24 +100,14 @@ int saved_call(struct cli *cli, const Weir__Request *request, const char *what,
 static int read_all(struct cli *cli, Weir__Saved *out)
 {
 	Weir__ReadSnapshot read = WEIR__READ_SNAPSHOT__INIT;
-	Weir__DescribeController describe = WEIR__DESCRIBE_CONTROLLER__INIT;
-	Weir__Request request = WEIR__REQUEST__INIT;
-	Weir__Response *response;
+	struct link_state state;
 	int code;
 
-	request.body_case = WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER;
-	request.describe_controller = &describe;
-	if ((code = link_call(cli, &request, "describe the controller", &response)))
-		return code;
-	out->controller = response->controller;
 	read.has_with_remote_segments = read.with_remote_segments = true; /* for a recovery */
-	request.body_case = WEIR__REQUEST__BODY_READ_SNAPSHOT;
-	request.read_snapshot = &read;
-	if ((code = link_call(cli, &request, "read the snapshot", &response)))
+	if ((code = link_read_state(cli, METADATA_COMPLETE, &read, &state)))
 		return code;
-	out->snapshot = response->snapshot;
-	if (!out->controller || !out->snapshot)
-		return link_fail_unexpected(cli, "read the metadata");
+	out->controller = state.controller;
+	out->snapshot = state.snapshot;
 	return log_reader_all(cli, out->snapshot->offset, &out->log);
 }
 

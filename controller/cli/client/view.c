@@ -82,31 +82,13 @@ int view_load_for_change(struct cli *cli, struct view *v)
 static int load(struct cli *cli, enum metadata_need need, struct view *v)
 {
 	Weir__ReadSnapshot read = WEIR__READ_SNAPSHOT__INIT;
-	Weir__DescribeController describe = WEIR__DESCRIBE_CONTROLLER__INIT;
-	Weir__Request request = WEIR__REQUEST__INIT;
-	Weir__Response *response;
-	int code;
+	struct link_state state;
+	int code = link_read_state(cli, need, &read, &state);
 
-	request.body_case = WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER;
-	request.describe_controller = &describe;
-	/* The link then asks both questions at once: one round trip, not two. */
-	cli->reads_state = true;
-	code = link_read_metadata(cli, need, &request, "describe the controller", &response);
-	cli->reads_state = false;
 	if (code)
 		return code;
-	if (response->body_case != WEIR__RESPONSE__BODY_CONTROLLER)
-		return link_fail_unexpected(cli, "describe the controller");
-	v->controller = response->controller;
-	weir__request__init(&request);
-	request.body_case = WEIR__REQUEST__BODY_READ_SNAPSHOT;
-	request.read_snapshot = &read;
-	code = link_read_metadata(cli, need, &request, "read the cluster's metadata", &response);
-	if (code)
-		return code;
-	v->image = response->body_case == WEIR__RESPONSE__BODY_SNAPSHOT
-			   ? view_fold(response->snapshot)
-			   : NULL;
+	v->controller = state.controller;
+	v->image = view_fold(state.snapshot);
 	if (!v->image)
 		return cli_fail(cli, CLI_FAILED,
 				"read the cluster's metadata: the snapshot is invalid");

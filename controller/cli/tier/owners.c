@@ -15,7 +15,8 @@ int owners_load_image(struct cli *cli, struct image **out)
 	request.body_case = WEIR__REQUEST__BODY_READ_SNAPSHOT;
 	request.read_snapshot = &read;
 	link_refresh(cli);
-	int code = link_call(cli, &request, what, &response);
+	/* A broker's metadata names no segment, and a standby's may lack the newest. */
+	int code = link_read_metadata(cli, METADATA_FOR_CHANGE, &request, what, &response);
 
 	if (code)
 		return code;
