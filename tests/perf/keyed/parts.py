@@ -19,7 +19,7 @@ from peers import KAFKA_VERSION, Failed, Peer, Settings, Weir, wait_until_quiet
 LOADS = (Keyed(4, 2000), Keyed(4, 20000), Keyed(100, 10000))
 P99_LIMIT_MS = 100
 SUSTAINED_FACTOR = 30    # times a round's length; by default that writes 3 GB at 20,000 records/s
-MIN_PAUSE_US, MAX_PAUSE_US = 250, 20000    # a very short pause costs more CPU time than it saves
+MIN_PAUSE_US, MAX_PAUSE_US = 50, 20000    # the timer slack of Linux makes no pause shorter
 CPU, P50, MEMORY = Target(0.5, RELEASED), Target(1, RELEASED), Target(100)
 WITHOUT_KAFKA = (WEIR, RELEASED, FLOOR)
 JOURNAL_WAITS = {"log.journal.sync.interval.us": 1000, "replica.fetch.linger.ms": 5}
