@@ -149,5 +149,17 @@ def offsets_that_fit_no_response_are_refused():
         expect_eq([len(p["metadata"]) for p in fetch(2)["topics"][0]["partitions"]], [4000] * 2, "sizes of the metadata")
 
 
+@test
+def too_many_transaction_markers_are_refused_whole():
+    with Cluster(1) as c:
+        def abort(n):
+            markers = [{"producer_id": 7, "topics": [{"name": "t", "partition_indexes": [0] * n}]}] * 2
+            results = call(c, "WriteTxnMarkers", 1, markers=markers)["markers"]
+            return {code for result in results for code in list_codes(result["topics"][0]["partitions"])}
+        c.create("t", rf=1)
+        expect_eq(abort(LIMIT // 2 + 1), {INVALID_REQUEST}, "codes above the limit")
+        expect(INVALID_REQUEST not in abort(LIMIT // 2), "a request at the limit was refused")
+
+
 if __name__ == "__main__":
     main()

@@ -5,10 +5,12 @@
 #include "kafka/write_txn_markers.h"
 
 #define COORDINATOR_VERSION 2
-#define MARKER_MS 5000 /* request.timeout.ms of a coordinator is longer */
+#define MARKER_MS 5000       /* request.timeout.ms of a coordinator is longer */
+#define PARTITIONS_MAX 10000 /* a coordinator sends fewer: marker_channel.c */
 
 struct markers_work {
 	int32_t n_out; /* not yet back, and one for the walk */
+	bool is_too_large;
 };
 struct one {
 	struct marker_call call;
@@ -20,6 +22,16 @@ static void ask(struct req *, const struct write_txn_markers_request_marker *,
 		const struct image_topic *, struct write_txn_markers_response_partition *);
 static void back(struct call *);
 
+static int64_t count_partitions(const struct write_txn_markers_request *in)
+{
+	int64_t n = 0;
+
+	for (int32_t i = 0; i < in->n_markers; i++)
+		for (int32_t j = 0; j < in->markers[i].n_topics; j++)
+			n += i32_max(in->markers[i].topics[j].n_partition_indexes, 0);
+	return n;
+}
+
 enum api_ret handle_write_txn_markers(struct req *q)
 {
 	const struct write_txn_markers_request *in = q->in;
@@ -27,6 +39,7 @@ enum api_ret handle_write_txn_markers(struct req *q)
 	struct markers_work *w = q->work = ARENA_NEW(q, struct markers_work, 1);
 
 	w->n_out = 1;
+	w->is_too_large = count_partitions(in) > PARTITIONS_MAX;
 	out->n_markers = in->n_markers;
 	out->markers =
 		schema_new(&write_txn_markers_response_marker_schema, &q->arena, in->n_markers);
@@ -60,7 +73,8 @@ static void ask(struct req *q, const struct write_txn_markers_request_marker *m,
 		const struct image_topic *t, struct write_txn_markers_response_partition *slot)
 {
 	struct markers_work *w = q->work;
-	enum kerr e = api_partition_known(t, slot->partition_index, false);
+	enum kerr e = w->is_too_large ? KERR_INVALID_REQUEST
+				      : api_partition_known(t, slot->partition_index, false);
 	struct one *one;
 
 	slot->error_code = (int16_t)e;
