@@ -146,14 +146,14 @@ def a_wait_for_a_move_survives_the_controllers_death_before_any_request():
 
 
 @test
-def a_brokers_metadata_never_passes_for_the_controllers_that_died_during_a_command():
+def a_command_that_loses_the_controller_draws_no_conclusion_from_a_brokers_metadata():
     with Tiered(1) as c, ControllerKiller(c) as proxy:
         c.create_tiered("t")
         write_records(c, "t", range(10))
         c.wait_uploaded("t", 10)
         for line, n_requests in (("topics list", 1), ("tier verify", 1), ("tier verify", 2), ("tier verify", 3)):
             proxy.kill_after(n_requests)
-            with start(c, *line.split(), "--timeout", "2", address=proxy.address) as (process, output):
+            with start(c, *line.split(), address=proxy.address) as (process, output):
                 code, text = process.wait(60 * PATIENCE), output.read_text()
             expect(proxy.has_killed.wait(30 * PATIENCE), f"{line} sent at most {n_requests} requests: {text}")
             expect_eq(code, 0 if line == "topics list" else UNREACHABLE, f"{line} after {n_requests} requests: {text}")
