@@ -151,13 +151,14 @@ def a_command_that_loses_the_controller_draws_no_conclusion_from_a_brokers_metad
         c.create_tiered("t")
         write_records(c, "t", range(10))
         c.wait_uploaded("t", 10)
-        for line, n_requests in (("topics list", 1), ("tier verify", 1), ("tier verify", 2), ("tier verify", 3)):
+        verifications = [("tier verify", n, UNREACHABLE, "controller") for n in (1, 2, 3)]
+        for line, n_requests, exit_code, says in (("topics list", 1, 0, "showing the metadata of broker"), *verifications):
             proxy.kill_after(n_requests)
             with start(c, *line.split(), address=proxy.address) as (process, output):
                 code, text = process.wait(60 * PATIENCE), output.read_text()
             expect(proxy.has_killed.wait(30 * PATIENCE), f"{line} sent at most {n_requests} requests: {text}")
-            expect_eq(code, 0 if line == "topics list" else UNREACHABLE, f"{line} after {n_requests} requests: {text}")
-            expect("controller" in text and not any(claim in text for claim in ("deleted", "no remote records", "owner")),
+            expect_eq(code, exit_code, f"{line} after {n_requests} requests: {text}")
+            expect(says in text and not any(claim in text for claim in ("deleted", "no remote records", "owner")),
                    f"{line} after {n_requests} requests: {text}")
             proxy.restart_controller()
 
