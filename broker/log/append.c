@@ -232,7 +232,7 @@ enum err plog_roll(struct plog *l, int64_t base)
 	if ((e = segment_open_indexes(&l->home, old)) != ERR_OK)
 		return e;
 	segment_init(&fresh, base, 0);
-	if ((e = segment_create(&l->home, &fresh)) != ERR_OK)
+	if ((e = segment_create(&l->home, &fresh, FILE_KEPT)) != ERR_OK)
 		return plog_fail(l, e);
 	if ((e = segment_finish(&l->home, old, &l->writer)) != ERR_OK ||
 	    (e = plog_release_prealloc(l)) != ERR_OK) {

@@ -92,7 +92,14 @@ void open_files_make_room(struct open_files *of)
 	make_room(of, of->n_max, NULL);
 }
 
-/* Who was used meanwhile keeps them, if there is room. */
+static bool is_idle(const struct files_user *u)
+{
+	const struct open_files *of = u->home;
+
+	return of->tick - u->used >= (of->is_scarce ? FILES_SCARCE_TICKS : FILES_IDLE_TICKS);
+}
+
+/* A log that was used meanwhile keeps its files, if there is room. */
 void open_files_flushed(struct files_user *u)
 {
 	struct open_files *of = u->home;
@@ -107,7 +114,7 @@ void open_files_flushed(struct files_user *u)
 	if (u->n == 0)
 		return;
 	list_push_back(&of->users, &u->node);
-	if (of->n > of->n_max || of->tick - u->used >= FILES_IDLE_TICKS)
+	if (of->n > of->n_max || is_idle(u))
 		(void)give_up(u, false);
 }
 
@@ -130,21 +137,22 @@ bool open_files_reclaim(struct open_files *of)
 	return lower_budget(of, NULL) || of->n_asked > 0;
 }
 
-/* The limit of a running process may be changed from outside. */
-void open_files_tick(struct open_files *of, int32_t n_limit)
+/* The limit of a running process may be changed from outside.  A failed flush leaves the budget
+ * exceeded, and no further use may come to make room. */
+void open_files_tick(struct open_files *of, int32_t n_limit, bool is_scarce)
 {
 	int32_t n_left = of->n; /* a user that cannot be flushed returns to the list at once */
 
 	of->tick++;
+	of->is_scarce = is_scarce;
 	of->n_limit = i32_max(n_limit, FILES_MIN);
 	of->n_max = i32_min(of->n_limit, of->n_max + of->n_max / SQUEEZE_PART);
 	LIST_FOR (u, &of->users, struct files_user, node) {
-		int64_t idle = of->tick - u->used;
-
-		if (idle < FILES_IDLE_TICKS || n_left-- == 0)
+		if (!is_idle(u) || n_left-- == 0)
 			break;
-		(void)give_up(u, idle >= FILES_DIRTY_TICKS);
+		(void)give_up(u, is_scarce || of->tick - u->used >= FILES_DIRTY_TICKS);
 	}
+	open_files_make_room(of);
 }
 
 void open_files_join(struct open_files *of, struct files_user *u)

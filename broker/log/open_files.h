@@ -15,10 +15,11 @@
 
 #define FILES_IDLE_TICKS 10  /* unused so long: closed */
 #define FILES_DIRTY_TICKS 60 /* the same where it takes a flush */
+#define FILES_SCARCE_TICKS 2 /* replaces both while the process is short of descriptors */
 #define FILES_FLUSHES_MAX 64 /* at once, to make room */
 #define FILES_MIN 16         /* that a shard may always have open */
 
-struct files_user { /* part of a log */
+struct files_user {              /* part of a log */
 	struct list node;        /* self-linked: holds none */
 	struct open_files *home; /* NULL: nobody's */
 	int32_t n, n_counted;    /* descriptors; those that home knows of */
@@ -27,14 +28,15 @@ struct files_user { /* part of a log */
 };
 struct open_files {
 	struct log_loader *loader; /* of cold data (lookup.h); NULL: reads block */
-	struct list users; /* least recently used first */
-	struct list asked; /* being flushed to be closed */
-	int32_t n;         /* of all users */
-	int32_t n_max;     /* n_limit, less after a squeeze: it comes back by and by */
+	struct list users;         /* least recently used first */
+	struct list asked;         /* being flushed to be closed */
+	int32_t n;                 /* of all users */
+	int32_t n_max;             /* n_limit, less after a squeeze: it comes back by and by */
 	int32_t n_limit;
 	int32_t n_asked, n_leaving; /* users; the descriptors that they will close */
-	int32_t n_lent; /* descriptors of logs that jobs have borrowed; not part of n */
+	int32_t n_lent;             /* descriptors of logs that jobs have borrowed; not part of n */
 	int64_t tick;
+	bool is_scarce;
 	/* Closes what needs no flush; false: there is more. */
 	bool (*close)(struct files_user *);
 	/* Begins to flush; open_files_flushed follows, sooner or later. */
@@ -54,7 +56,8 @@ void open_files_make_room(struct open_files *); /* if there are too many */
 bool open_files_squeeze(struct files_user *);
 /* The same after a job has met the shortage.  True also if files are about to be closed. */
 bool open_files_reclaim(struct open_files *);
-void open_files_tick(struct open_files *, int32_t n_limit); /* once a second */
+/* Once a second.  `is_scarce`: the process is about to reject connections, or does. */
+void open_files_tick(struct open_files *, int32_t n_limit, bool is_scarce);
 void open_files_join(struct open_files *, struct files_user *);
 void open_files_leave(struct files_user *); /* nobody's from now on; twice is fine */
 void open_files_leave_all(struct open_files *);

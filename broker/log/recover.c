@@ -31,7 +31,7 @@ static enum err begin_empty(struct plog *l, int64_t offset)
 	enum err e;
 
 	segment_init(&fresh, offset, 0);
-	if ((e = segment_create(&l->home, &fresh)) != ERR_OK)
+	if ((e = segment_create(&l->home, &fresh, FILE_KEPT)) != ERR_OK)
 		return e;
 	*plog_push_segment(l, offset, 0) = fresh;
 	l->names_changed = true;

@@ -71,14 +71,14 @@ static enum err note_opened(const struct segment_home *home, struct segment *s, 
 	return e;
 }
 
-enum err segment_create(const struct segment_home *home, struct segment *s)
+enum err segment_create(const struct segment_home *home, struct segment *s, unsigned flags)
 {
 	char path[SEGMENT_PATH_MAX];
 
 	ASSERT(s->bytes == 0 && !s->file);
 	segment_path(path, home, s->base, ".log");
 	s->max_time_ms = TIME_NONE;
-	return note_opened(home, s, file_begin(home->env, path, &s->file));
+	return note_opened(home, s, file_begin(home->env, path, flags, &s->file));
 }
 
 enum err segment_open(const struct segment_home *home, struct segment *s)

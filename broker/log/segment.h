@@ -27,7 +27,7 @@ struct segment_home {
 	/* the segment at swap_base has .swap behind its names for now (segment_swap.h) */
 	bool has_swap;
 	int64_t swap_base;
-	int32_t *n_open; /* descriptors of this log, counted here; NULL: nobody does */
+	int32_t *n_open;       /* descriptors of this log, counted here; NULL: nobody does */
 	struct log_loan *loan; /* of a stand-in (loan.h), which opens no file; else NULL */
 };
 
@@ -40,10 +40,10 @@ struct segment {
 	struct file *file;         /* NULL: not open */
 	int32_t *n_open;           /* the home's */
 	struct index index[INDEX_KINDS];
-	uint64_t used; /* the log's clock at the last use */
+	uint64_t used;  /* the log's clock at the last use */
 	uint32_t stamp; /* identifies it to snapshots (lookup.c); 0 in a new or replaced one */
-	bool dirty;    /* bytes not known to be on the device: keep the files open */
-	bool is_gone;  /* somebody took its .log away */
+	bool dirty;     /* bytes not known to be on the device: keep the files open */
+	bool is_gone;   /* somebody took its .log away */
 };
 
 struct segment_writer {
@@ -60,8 +60,9 @@ void segment_path(char out[SEGMENT_PATH_MAX], const struct segment_home *, int64
 bool segment_name(const char *name, int64_t *base, const char **suffix);
 
 void segment_init(struct segment *, int64_t base, int64_t bytes);
-/* An empty file may be there: that of a roll which could not go on. */
-must_check enum err segment_create(const struct segment_home *, struct segment *);
+/* An empty file may be there: that of a roll which could not go on.  `flags` is FILE_KEPT,
+ * or 0 to draw on the reserve of descriptors. */
+must_check enum err segment_create(const struct segment_home *, struct segment *, unsigned flags);
 must_check enum err segment_open(const struct segment_home *, struct segment *);
 /* Opens for reading; with a missing file the index simply has no entries. */
 must_check enum err segment_open_index(const struct segment_home *, struct segment *,

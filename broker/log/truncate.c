@@ -115,7 +115,7 @@ enum err plog_restart(struct plog *l, int64_t offset)
 		return e == ERR_NOSPACE && l->n == n ? e : plog_fail_midway(l, e);
 	fresh = plog_push_segment(l, offset, 0); /* a failed log has an active segment, too */
 	/* There is no way back to the old segments: even a full disk is the end of this log. */
-	if (e != ERR_OK || (e = segment_create(&l->home, fresh)) != ERR_OK)
+	if (e != ERR_OK || (e = segment_create(&l->home, fresh, 0)) != ERR_OK)
 		return plog_fail_midway(l, e);
 	l->start = l->end = l->recovery_point = offset;
 	l->fresh_bytes = 0;

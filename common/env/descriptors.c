@@ -2,6 +2,7 @@
 #include "common/env/descriptors.h"
 
 #include <fcntl.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -51,4 +52,11 @@ int64_t descriptors_estimate_open(void)
 		fd += step;
 	}
 	return n_open;
+}
+
+bool descriptors_is_reserved(int fd, enum descriptor_reserve reserve)
+{
+	struct rlimit r;
+
+	return getrlimit(RLIMIT_NOFILE, &r) == 0 && (rlim_t)fd + (rlim_t)reserve >= r.rlim_cur;
 }

@@ -88,15 +88,16 @@ void file_put(struct file *f)
 		f->ops->close(f);
 }
 
-enum err file_begin(struct env *env, const char *path, struct file **out)
+enum err file_begin(struct env *env, const char *path, unsigned flags, struct file **out)
 {
 	int64_t bytes = 0;
-	enum err e = env->files->open(env, path,
-				      FILE_READ | FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, out);
+	enum err e;
 
+	flags |= FILE_READ | FILE_WRITE;
+	e = env->files->open(env, path, flags | FILE_CREATE | FILE_EXCLUSIVE, out);
 	if (e != ERR_EXISTS)
 		return e;
-	if ((e = env->files->open(env, path, FILE_READ | FILE_WRITE, out)) != ERR_OK)
+	if ((e = env->files->open(env, path, flags, out)) != ERR_OK)
 		return e == ERR_NOT_FOUND ? ERR_IO : e; /* a link to nowhere */
 	if ((e = (*out)->ops->size(*out, &bytes)) == ERR_OK && bytes == 0)
 		return ERR_OK;

@@ -106,7 +106,7 @@ enum file_flags {
 	FILE_CREATE = 4,
 	FILE_EXCLUSIVE = 8,
 	FILE_TRUNCATE = 16,
-	FILE_KEPT = 32,   /* it stays open: the last descriptors are for those that don't */
+	FILE_KEPT = 32,   /* it stays open, so it leaves a reserve (descriptors.h) */
 	FILE_SECRET = 64, /* made for this user alone */
 };
 struct file_name { /* what files->list hands out */
@@ -189,9 +189,9 @@ static inline enum err file_read_cached(struct file *f, void *to, size_t n, int6
 {
 	return (f->ops->read_cached ? f->ops->read_cached : f->ops->read)(f, to, n, at, got);
 }
-/* A file to write from its beginning: a new one, or one without bytes.  ERR_IO: it has some, which
- * nobody here knows of, and they stay. */
-must_check enum err file_begin(struct env *, const char *path, struct file **out);
+/* Opens a new or empty file for reading and writing, with additional `flags`.  ERR_IO: the file
+ * has contents, which are kept. */
+must_check enum err file_begin(struct env *, const char *path, unsigned flags, struct file **out);
 /* Does the path name what had this id (files->file_id) a while ago?  Not once it was removed, moved
  * or unmounted, whatever is there now.  Where ids are unknown: yes. */
 bool file_is_still(struct env *, const char *path, struct uuid was);

@@ -5,6 +5,7 @@
  * not lost when some other descriptor of the same file is closed. */
 #include "common/env/files_posix.h"
 #include "common/base/log.h"
+#include "common/env/descriptors.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +15,6 @@
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
@@ -27,8 +27,6 @@
  * warm the page cache; how deep a directory may be that posix_rmdir removes. */
 enum { IOV_AT_ONCE = 64, WARM_BYTES = 64 << 10, DEPTH_MAX = 32 };
 enum { ROOM_BYTES = 64 << 10 }; /* behind a file's end: the least that was reserved */
-/* Descriptors that no FILE_KEPT gets: a flush needs one, and what it flushes can close then. */
-enum { LAST_FILES = 4 };
 /* The kernel cuts a request for read-ahead to the device's window, by default this one. */
 enum { READ_AHEAD_STEP = 128 << 10, READ_AHEAD_MAX = 2 << 20 };
 enum { MINCORE_PAGES = 4096 };
@@ -67,14 +65,6 @@ static const char *path_of(const struct file *f)
 	return CONTAINER_OF(f, const struct posix_file, file)->path;
 }
 
-/* The kernel hands out the lowest free number. */
-static bool is_one_of_the_last(int fd)
-{
-	struct rlimit r;
-
-	return getrlimit(RLIMIT_NOFILE, &r) == 0 && (rlim_t)fd + LAST_FILES >= r.rlim_cur;
-}
-
 /* Even with relatime, each read that follows a write dirties the inode.  Only a file's owner may
  * switch that off. */
 static int open_without_atime(const char *path, int flags, mode_t mode)
@@ -96,8 +86,10 @@ static enum err posix_open(struct env *env, const char *path, unsigned flags, st
 	o |= flags & FILE_EXCLUSIVE ? O_EXCL : 0;
 	o |= flags & FILE_TRUNCATE ? O_TRUNC : 0;
 	int fd = open_without_atime(path, o, flags & FILE_SECRET ? 0600 : 0644);
-	if (fd >= 0 && (flags & FILE_KEPT) && is_one_of_the_last(fd)) {
+	if (fd >= 0 && (flags & FILE_KEPT) && descriptors_is_reserved(fd, RESERVE_AFTER_FILES)) {
 		close(fd);
+		if (flags & FILE_EXCLUSIVE)
+			(void)unlink(path);
 		return ERR_NOFILES;
 	}
 	if (fd < 0 && errno == EEXIST)

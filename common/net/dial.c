@@ -11,6 +11,7 @@
  * mail leaves the struct dial to looked_up. */
 #include "common/net/tls.h"
 #include "common/base/log.h"
+#include "common/env/descriptors.h"
 #include "common/net/resolver.h"
 #include <errno.h>
 #include <unistd.h>
@@ -119,6 +120,10 @@ static enum err start(struct conn *c, int i)
 	int fd = socket(to->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return sock_err(errno);
+	if (descriptors_is_reserved(fd, RESERVE_AFTER_DIALS)) {
+		close(fd);
+		return sock_err(EMFILE);
+	}
 	sock_tune(fd, to);
 	sock_doubt(fd, c->loop->group->options.dial_timeout_ms);
 	if (connect(fd, (const struct sockaddr *)to, d->lookup.found.len[i]) != 0 &&

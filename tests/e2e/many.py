@@ -3,6 +3,7 @@
 import os
 import resource
 import socket
+import struct
 import subprocess
 import sys
 import tempfile
@@ -14,6 +15,7 @@ from lib.clients import Outcome, producer, send_ok
 from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
 
 LIMIT, PARTITIONS = 128, 150
+API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
 
 
 def limit_files(c, n=LIMIT):
@@ -72,6 +74,30 @@ def more_partitions_than_descriptors():
         c.weir("topics", "delete", "many", "--yes")
         c.weir("topics", "create", "many", "-p", str(PARTITIONS))
         write_each(c, b"5")
+        read_each(c, 1)
+
+
+@test
+def idle_logs_give_their_descriptors_to_rejected_clients():
+    with Cluster(brokers=1) as c:
+        limit_files(c)
+        c.create("many", partitions=PARTITIONS, rf=1)
+        write_each(c, b"not flushed")
+        address, clients = ("127.0.0.1", c.brokers[1]["port"]), []
+
+        def is_accepted():
+            client = socket.create_connection(address, 10)
+            try:
+                client.sendall(API_VERSIONS)
+                if client.recv(1):
+                    clients.append(client)
+            except ConnectionError:
+                pass
+            return client in clients
+        while len(clients) < LIMIT // 2:    # more than the logs leave
+            wait_for(is_accepted, 20, f"connection {len(clients) + 1}")
+        for s in clients:
+            s.close()
         read_each(c, 1)
 
 

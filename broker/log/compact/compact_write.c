@@ -39,7 +39,7 @@ enum err compact_write_begin(struct compact_writer *w, int64_t base, int64_t ind
 	w->n_pieces = 0;
 	w->n_made = 0;
 	w->at = 0;
-	return e == ERR_OK ? segment_create(&w->home, &w->segment) : e;
+	return e == ERR_OK ? segment_create(&w->home, &w->segment, FILE_KEPT) : e;
 }
 
 enum err compact_write_same(struct compact_writer *w, const struct batch *b)

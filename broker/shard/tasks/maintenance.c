@@ -28,6 +28,7 @@
 #define ASLEEP_MS 10000
 #define RETENTION_FIRST_MS 30000
 #define FILES_SHARD_MAX (1 << 20)
+#define SCARCE_PERCENT 80 /* of the descriptors; health warns from 90 on */
 
 static void on_care_timer(void *arg);
 static void look_after(struct partition *, bool retain);
@@ -43,6 +44,14 @@ static int32_t files_max(const struct shard *s)
 	int64_t max = peers->get_descriptor_limit ? peers->get_descriptor_limit() : 0;
 
 	return (int32_t)i64_min(max / 2 / i32_max(1, s->broker->n_shards), FILES_SHARD_MAX);
+}
+
+static bool are_descriptors_scarce(const struct shard *s)
+{
+	const struct peers_ops *peers = s->env->peers;
+
+	return s->files.n > 0 && peers->count_descriptors &&
+	       peers->count_descriptors() * 100 >= peers->get_descriptor_limit() * SCARCE_PERCENT;
 }
 
 void maintenance_init(struct shard *s)
@@ -117,7 +126,7 @@ static bool begin_turn(struct shard *s)
 
 	s->care_retains = take_turn(&s->next_retention_ms, now_ms, conf->retention_check_ms);
 	s->care_forgets = take_turn(&s->next_producers_ms, now_ms, conf->producer_check_ms);
-	open_files_tick(&s->files, files_max(s));
+	open_files_tick(&s->files, files_max(s), are_descriptors_scarce(s));
 	tail_cache_expire(&s->tail); /* so that it cannot hide a damaged file for long */
 	if (s->partitions.n > FEW && !s->care_retains && !s->care_forgets &&
 	    !dirs_any_offline(s->broker->dirs) && !take_turn(&s->next_care_ms, now_ms, ASLEEP_MS) &&

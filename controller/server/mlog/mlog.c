@@ -506,7 +506,7 @@ static enum err begin_file(struct mlog *l, struct mlog_round *r)
 				FILE_READ | FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE | FILE_SECRET,
 				&r->file); /* it may hold a mirror's credentials */
 	if (e == ERR_EXISTS)
-		e = file_begin(l->env, path, &r->file);
+		e = file_begin(l->env, path, 0, &r->file);
 	if (e != ERR_OK)
 		return e;
 	mlog_put_header(header, MLOG_LOG, r->work.from);

@@ -4,9 +4,11 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <stdio.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/env/descriptors.h"
 #include "common/env/files_posix.h"
 #include "tests/lib/test.h"
 
@@ -90,19 +92,39 @@ TEST(a_file_begins_where_there_are_no_bytes)
 
 	put("full", 8);
 	put("empty", 0);
-	EXPECT_EQ(file_begin(&env, in_tmp("full"), &f), ERR_IO);
+	EXPECT_EQ(file_begin(&env, in_tmp("full"), 0, &f), ERR_IO);
 	EXPECT(f == NULL);
 	EXPECT_OK(env.files->open(&env, in_tmp("full"), FILE_READ, &f));
 	EXPECT_OK(f->ops->size(f, &bytes));
 	EXPECT_EQ(bytes, 8);
 	file_put(f);
-	EXPECT_OK(file_begin(&env, in_tmp("empty"), &f));
+	EXPECT_OK(file_begin(&env, in_tmp("empty"), 0, &f));
 	file_put(f);
-	EXPECT_OK(file_begin(&env, in_tmp("new"), &f));
+	EXPECT_OK(file_begin(&env, in_tmp("new"), 0, &f));
 	file_put(f);
 	EXPECT_EQ(symlink("nowhere", in_tmp("link")), 0);
-	EXPECT_EQ(file_begin(&env, in_tmp("link"), &f), ERR_IO);
+	EXPECT_EQ(file_begin(&env, in_tmp("link"), 0, &f), ERR_IO);
 	EXPECT(access(in_tmp("nowhere"), F_OK) != 0);
+}
+
+TEST(a_file_that_stays_open_leaves_the_last_descriptors)
+{
+	struct rlimit before, tight;
+	struct file *f = NULL;
+	int lowest;
+
+	put("unused", 0);
+	close(lowest = dup(STDERR_FILENO));
+	EXPECT_EQ(getrlimit(RLIMIT_NOFILE, &before), 0);
+	tight = (struct rlimit){ (rlim_t)lowest + RESERVE_AFTER_FILES, before.rlim_max };
+	EXPECT_EQ(setrlimit(RLIMIT_NOFILE, &tight), 0);
+	EXPECT_EQ(file_begin(&env, in_tmp("refused"), FILE_KEPT, &f), ERR_NOFILES);
+	EXPECT(access(in_tmp("refused"), F_OK) != 0);
+	EXPECT_EQ(file_begin(&env, in_tmp("unused"), FILE_KEPT, &f), ERR_NOFILES);
+	EXPECT_EQ(access(in_tmp("unused"), F_OK), 0);
+	EXPECT_OK(file_begin(&env, in_tmp("brief"), 0, &f));
+	file_put(f);
+	EXPECT_EQ(setrlimit(RLIMIT_NOFILE, &before), 0);
 }
 
 TEST(nothing_is_made_where_a_directory_was_taken_away)

@@ -1,4 +1,5 @@
 /* Many logs, few descriptors: who closes, who is flushed first, and that nothing is lost by it. */
+#include "broker/log/append.h"
 #include "broker/log/log.h"
 #include "common/base/prng.h"
 #include "tests/lib/test.h"
@@ -126,7 +127,7 @@ TEST(many_logs_share_few_descriptors)
 		run_flushes(&m);
 		EXPECT(m.fs.n_open <= 20 + 5 * 3); /* who works now may have a few more */
 		if (step % 50 == 0)
-			open_files_tick(&m.files, m.files.n_limit);
+			open_files_tick(&m.files, m.files.n_limit, false);
 	}
 	EXPECT(m.n_flushes > 100);
 	finish(&m);
@@ -134,6 +135,44 @@ TEST(many_logs_share_few_descriptors)
 	open_all(&m, 20);
 	for (int i = 0; i < LOGS; i++)
 		read_back(&m, i);
+	finish(&m);
+	fakefs_fini(&m.fs);
+}
+
+TEST(idle_logs_close_early_when_descriptors_are_scarce)
+{
+	struct many m = { 0 };
+
+	begin(&m, 1000);
+	for (int i = 0; i < LOGS; i++)
+		EXPECT_OK(append(&m, i));
+	for (int i = 0; i < FILES_SCARCE_TICKS; i++) {
+		EXPECT_EQ(m.fs.n_open, LOGS);
+		EXPECT_OK(append(&m, 0));
+		open_files_tick(&m.files, m.files.n_limit, true);
+		run_flushes(&m);
+	}
+	EXPECT_EQ(m.n_flushes, LOGS - 1);
+	EXPECT_EQ(m.fs.n_open, 1);
+	finish(&m);
+	fakefs_fini(&m.fs);
+}
+
+TEST(an_exceeded_budget_is_restored_without_further_use)
+{
+	struct many m = { 0 };
+
+	begin(&m, 20);
+	for (int i = 0; i < LOGS; i++)
+		EXPECT_OK(append(&m, i));
+	while (m.n_asked > 0) /* as if no flush had found a descriptor */
+		plog_cancel_closing(m.asked[--m.n_asked]);
+	EXPECT_EQ(m.fs.n_open, LOGS);
+	for (int i = 0; i < FILES_IDLE_TICKS - 1; i++) {
+		open_files_tick(&m.files, m.files.n_limit, false);
+		run_flushes(&m);
+	}
+	EXPECT_EQ(m.fs.n_open, 20);
 	finish(&m);
 	fakefs_fini(&m.fs);
 }
@@ -147,10 +186,10 @@ TEST(idle_logs_are_flushed_and_closed)
 		EXPECT_OK(append(&m, i));
 	EXPECT_EQ(m.fs.n_open, LOGS);
 	for (int i = 0; i < FILES_DIRTY_TICKS - 1; i++)
-		open_files_tick(&m.files, m.files.n_limit);
+		open_files_tick(&m.files, m.files.n_limit, false);
 	EXPECT_EQ(m.n_asked, 0);
 	EXPECT_OK(append(&m, 7));
-	open_files_tick(&m.files, m.files.n_limit);
+	open_files_tick(&m.files, m.files.n_limit, false);
 	EXPECT_EQ(m.n_asked, LOGS - 1);
 	run_flushes(&m);
 	EXPECT_EQ(m.fs.n_open, 1);
@@ -206,7 +245,7 @@ TEST(logs_make_room_when_others_take_the_descriptors)
 	EXPECT(m.files.n_max < 50);
 	m.fs.n_open_max = 1000;
 	for (int i = 0; i < 20; i++)
-		open_files_tick(&m.files, m.files.n_limit);
+		open_files_tick(&m.files, m.files.n_limit, false);
 	EXPECT_EQ(m.files.n_max, 50);
 	finish(&m);
 	fakefs_fini(&m.fs);

@@ -1,9 +1,11 @@
 /* Dialling: names and addresses, refusals, deadlines, and closing while it is under way. */
 #include "common/net/loop.h"
+#include "common/env/descriptors.h"
 #include "tests/lib/test.h"
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdio.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -142,6 +144,26 @@ static void expect_conversation(const char *listen_at, const char *host)
 	EXPECT_EQ(d.frames, 1);
 	EXPECT_EQ(d.accepted, 1);
 	EXPECT_EQ(d.downs, 0);
+}
+
+TEST(a_dial_leaves_the_last_descriptors_to_flushes)
+{
+	struct rlimit before, tight;
+	struct dialler d;
+	int32_t port;
+	int lowest;
+
+	dialler_new(&d);
+	port = listen_here(&d, "127.0.0.1");
+	close(lowest = dup(STDERR_FILENO));
+	EXPECT_EQ(getrlimit(RLIMIT_NOFILE, &before), 0);
+	tight = (struct rlimit){ (rlim_t)lowest + RESERVE_AFTER_DIALS, before.rlim_max };
+	EXPECT_EQ(setrlimit(RLIMIT_NOFILE, &tight), 0);
+	dial(&d, "127.0.0.1", port);
+	dialler_run(&d);
+	EXPECT_EQ(setrlimit(RLIMIT_NOFILE, &before), 0);
+	EXPECT_EQ(d.ups, 0);
+	EXPECT_EQ(d.why, ERR_LIMIT);
 }
 
 TEST(an_address_is_dialled)
