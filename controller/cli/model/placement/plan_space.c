@@ -6,16 +6,20 @@
 #include "common/meta/health/evidence.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/broker_dirs.h"
+#include "controller/cli/model/placement/replica_places.h"
 
-/* -1: the item adds no replica, or the partition has no leader. */
+static bool adds_replica(const struct plan_item *item)
+{
+	return !item->is_under_way && image_ids_without(&item->replicas, &item->old).n > 0;
+}
+
+/* -1: the item copies nothing, or the partition has no leader. */
 static int32_t find_source(const struct image *im, const struct plan_item *item)
 {
 	const struct image_topic *t = image_topic_named(im, item->topic);
 	const struct image_partition *p = t ? image_partition(t, item->partition) : NULL;
 
-	return p && !item->is_under_way && image_ids_without(&item->replicas, &item->old).n > 0
-		       ? p->leader
-		       : -1;
+	return p && (item->dirs || adds_replica(item)) ? p->leader : -1;
 }
 
 static void read_sizes(struct cli *cli, const struct image *im, const struct image_broker *source,
@@ -41,7 +45,13 @@ static void read_sizes(struct cli *cli, const struct image *im, const struct ima
 		}
 }
 
-/* Above the reserves of its log directories; -1: unknown. */
+/* Above the reserve; -1: unknown. */
+static int64_t get_free_bytes(const Weir__LogDirCondition *d)
+{
+	return d->has_free_bytes ? i64_max(d->free_bytes - d->free_bytes_min, 0) : -1;
+}
+
+/* -1: unknown. */
 static int64_t sum_free_bytes(const struct view *v, int32_t broker)
 {
 	const Weir__BrokerState *s = evidence_find_report(v->controller, broker);
@@ -56,7 +66,7 @@ static int64_t sum_free_bytes(const struct view *v, int32_t broker)
 			continue;
 		if (!d->has_free_bytes)
 			return -1;
-		sum += i64_min(i64_max(d->free_bytes - d->free_bytes_min, 0), INT64_MAX - sum);
+		sum += i64_min(get_free_bytes(d), INT64_MAX - sum);
 	}
 	return sum;
 }
@@ -67,7 +77,7 @@ static void check_target(struct cli *cli, const struct view *v, int32_t broker,
 	int64_t free_bytes = sum_free_bytes(v, broker), bytes = 0;
 
 	for (int i = 0; i < plan->n; i++)
-		if (image_ids_has(&plan->v[i].replicas, broker) &&
+		if (adds_replica(&plan->v[i]) && image_ids_has(&plan->v[i].replicas, broker) &&
 		    !image_ids_has(&plan->v[i].old, broker))
 			bytes += sizes[i];
 	if (free_bytes >= 0 && bytes > free_bytes)
@@ -79,10 +89,48 @@ static void check_target(struct cli *cli, const struct view *v, int32_t broker,
 			broker, text_of_bytes(cli, bytes), text_of_bytes(cli, free_bytes));
 }
 
+/* A replica that is already there, or on its way, has taken its space or a part of it. */
+static int64_t sum_planned_bytes(const struct plan *plan, const int64_t *sizes,
+				 const struct replica_places *places, int32_t broker,
+				 struct str dir)
+{
+	int64_t bytes = 0;
+
+	for (int i = 0; i < places->n; i++) {
+		const struct replica_place *p = &places->v[i];
+
+		if (p->broker == broker && str_eq(p->planned, dir) && !str_eq(p->dir, dir) &&
+		    !replica_place_is_moving_as_planned(p))
+			bytes += sizes[plan_find_sorted(plan, p->topic, p->partition) - plan->v];
+	}
+	return bytes;
+}
+
+static void check_dirs(struct cli *cli, const struct view *v, int32_t broker,
+		       const struct plan *plan, const int64_t *sizes,
+		       const struct replica_places *places)
+{
+	const Weir__BrokerState *s = evidence_find_report(v->controller, broker);
+
+	for (size_t i = 0; s && s->condition && i < s->condition->n_dirs; i++) {
+		struct str dir = str_of(s->condition->dirs[i]->path);
+		int64_t free_bytes = get_free_bytes(s->condition->dirs[i]);
+		int64_t bytes = sum_planned_bytes(plan, sizes, places, broker, dir);
+
+		if (free_bytes >= 0 && bytes > free_bytes)
+			fprintf(stderr,
+				"warning: log directory %s of broker %d is to receive %s, but has "
+				"space for %s. The broker gives up the moves that do not fit\n",
+				text_of_user_str(cli, dir), broker, text_of_bytes(cli, bytes),
+				text_of_bytes(cli, free_bytes));
+	}
+}
+
 void plan_warn_of_space(struct cli *cli, const struct view *v, const struct plan *plan)
 {
 	const struct image *im = v->image;
 	int64_t *sizes = mem_alloc((size_t)(plan->n + 1) * sizeof(*sizes));
+	struct replica_places places = replica_places_find_planned(cli, im, plan);
 
 	for (int32_t b = 0; b < im->n_brokers; b++)
 		for (int i = 0; i < plan->n; i++)
@@ -90,7 +138,9 @@ void plan_warn_of_space(struct cli *cli, const struct view *v, const struct plan
 				read_sizes(cli, im, im->brokers[b], plan, sizes);
 				break;
 			}
-	for (int32_t b = 0; b < im->n_brokers; b++)
+	for (int32_t b = 0; b < im->n_brokers; b++) {
 		check_target(cli, v, im->brokers[b]->id, plan, sizes);
+		check_dirs(cli, v, im->brokers[b]->id, plan, sizes, &places);
+	}
 	mem_free(sizes);
 }
