@@ -125,7 +125,11 @@ def a_move_that_cannot_end_is_cancelled():
         expect_eq([(m["adding"], m["removing"]) for m in moving], [([4], [3])], "what moves")
         got = c.weir("replicas", "reassign", "--plan", plan, "--wait", "200ms", check=False)
         expect(got.returncode == 3 and "still moving" in got.stderr, got.stderr)
-        c.weir("replicas", "cancel", "t-0")
+        for unknown in ("tt-0", "t-9"):
+            got = c.weir("replicas", "cancel", "t-0", unknown, check=False)
+            expect(got.returncode == 7 and "UNKNOWN_TOPIC_OR_PARTITION" in got.stderr, f"{got.returncode}: {got.stderr}")
+        expect_eq(len(c.json("replicas", "status")["items"]), 1, "moves after the refused commands")
+        c.weir("replicas", "cancel", "t-00")
         expect_eq(replicas(c, "t"), [[1, 2, 3]], "as before")
         expect_eq(c.weir("replicas", "cancel").stdout, "no matching reassignment is in progress\n", "nothing left")
 

@@ -241,12 +241,13 @@ def commands_wait_for_list_and_cancel_a_move():
             produce(c, "t", data=b"x" * 200000 + b"\n")
         there, other = where(c, 1)["t", 0, False], find_other_dir(c, dirs)
         plan = write_plan(c, other + "/")
+        c.create("idle", [[1]], min_insync_replicas=1)
         set_config(c, BROKER, "1", replica_alter_log_dirs_io_max_bytes_per_second=1000)
         for cancel in ("replicas", "cancel"), ("replicas", "cancel", "t-0", "-o", "json"), None:
             done = c.weir("replicas", "reassign", "--plan", plan, "--wait", "300ms", check=False)
             expect(done.returncode == 3 and "done" not in done.stdout, done.stdout + done.stderr)
             c.weir("replicas", "cancel", "--dry-run")
-            c.weir("replicas", "cancel", "t-1")
+            c.weir("replicas", "cancel", "idle-0")
             expect(f"moving t-0 on broker 1 from {there} to {other}" in c.weir("replicas", "status").stdout, "the status")
             expect("replica t-0-1 is still in progress" in run_kafka_tool(c, plan, "--verify").stdout, "the verdict")
             done = c.weir(*cancel) if cancel else run_kafka_tool(c, plan, "--cancel")
@@ -311,8 +312,12 @@ def start_with_small_dir():
 @test
 def a_move_leaves_the_reserve_of_its_target():
     with start_with_small_dir() as (c, disk):
+        def plan_move(to):
+            return c.weir("replicas", "reassign", "--plan", write_plan(c, to), "--dry-run").stderr
+        expect_eq(plan_move(disk.path), "", "warnings for a move that fits")
         produce(c, "t", data=(b"x" * 99999 + b"\n") * 140)
         before = where(c, 1, "t")
+        wait_for(lambda: f"{disk.path} of broker 1 is to receive 14.0 MB" in plan_move(disk.path + "/"), 30, "a warning")
         done = c.weir("replicas", "reassign", "--plan", write_plan(c, disk.path), check=False)
         expect(done.returncode == 1 and f"is not moving to {disk.path}" in done.stderr, done.stdout + done.stderr)
         expect_eq(where(c, 1, "t"), before, "the replica")

@@ -224,6 +224,21 @@ int view_has_topics(struct cli *cli, const struct view *v, const char *const *na
 	return CLI_OK;
 }
 
+int view_require_partition(struct cli *cli, const struct view *v, struct topic_partition tp)
+{
+	const struct image_topic *t = image_topic_named(v->image, tp.topic);
+	const char *name = cli_z(cli, tp.topic);
+
+	if (!t)
+		return view_has_topics(cli, v, &name, 1);
+	if (tp.partition < t->n_partitions)
+		return CLI_OK;
+	return cli_fail(
+		cli, CLI_MISSING,
+		"topic %s has %d partitions: there is no %s-%d (UNKNOWN_TOPIC_OR_PARTITION)", name,
+		t->n_partitions, name, tp.partition);
+}
+
 int view_load_topics(struct cli *cli, struct view *v)
 {
 	int code = view_load(cli, v);

@@ -46,6 +46,7 @@ const char *view_waits_for(struct cli *, const struct view *, const char *topic,
 /* Walks the partitions of the named topics (of all when none is named); next gives false at the
  * end.  A name that is no topic is an error: check with view_has_topics first. */
 must_check int view_has_topics(struct cli *, const struct view *, const char *const *names, int n);
+must_check int view_require_partition(struct cli *, const struct view *, struct topic_partition);
 /* With what stands in brokers' files only after configs_learn_cleanup. */
 struct topic_conf view_topic_conf(const struct view *, const struct image_topic *);
 /* view_load, and every topic that the command line names is there. */

@@ -157,8 +157,6 @@ static void describe(struct cli *cli, const struct view *v, const struct image_t
 static int cmd_partitions_describe(struct cli *cli)
 {
 	struct topic_partition tp;
-	const struct image_topic *t;
-	const char *name;
 	struct view v;
 	int code;
 
@@ -169,18 +167,8 @@ static int cmd_partitions_describe(struct cli *cli)
 		return CLI_USAGE;
 	if ((code = view_load(cli, &v)))
 		return code;
-	name = cli_z(cli, tp.topic);
-	if ((code = view_has_topics(cli, &v, &name, 1)))
-		goto out;
-	t = image_topic_named(v.image, tp.topic);
-	if (tp.partition >= t->n_partitions)
-		code = cli_fail(
-			cli, CLI_MISSING,
-			"topic %s has %d partitions: there is no %s (UNKNOWN_TOPIC_OR_PARTITION)",
-			name, t->n_partitions, cli->args[0]);
-	else
-		describe(cli, &v, t, tp.partition);
-out:
+	if (!(code = view_require_partition(cli, &v, tp)))
+		describe(cli, &v, image_topic_named(v.image, tp.topic), tp.partition);
 	view_fini(&v);
 	return code;
 }

@@ -591,25 +591,25 @@ static void add_cancel(struct cli *cli, struct plan *plan, const struct view_wal
 	plan->v[plan->n - 1].old = p->replicas;
 }
 
-static bool is_named(const struct cli *cli, struct str topic, int32_t partition)
+/* `args` has the parsed arguments.  Without any, all partitions are named. */
+static bool is_named(const struct cli *cli, const struct topic_partition *args, struct str topic,
+		     int32_t partition)
 {
-	char name[300];
-
-	snprintf(name, sizeof(name), "%.*s-%d", (int)topic.n, topic.at, partition);
 	for (int i = 0; i < cli->n_args; i++)
-		if (strcmp(cli->args[i], name) == 0)
+		if (args[i].partition == partition && str_eq(args[i].topic, topic))
 			return true;
 	return cli->n_args == 0;
 }
 
-static int cancel_dir_moves(struct cli *cli, const struct view *v, int *n_cancelled)
+static int cancel_dir_moves(struct cli *cli, const struct view *v,
+			    const struct topic_partition *args, int *n_cancelled)
 {
 	struct replica_places all = replica_places_find_moving(cli, v->image), named = { 0 };
 	bool is_dry = cli_switch(cli, "dry-run");
 	int code;
 
 	for (int i = 0; i < all.n; i++)
-		if (is_named(cli, all.v[i].topic, all.v[i].partition))
+		if (is_named(cli, args, all.v[i].topic, all.v[i].partition))
 			replica_places_add(cli, &named, &all.v[i]);
 	*n_cancelled = named.n;
 	if (!is_dry && (code = move_dirs_cancel(cli, v->image, &named)))
@@ -618,30 +618,41 @@ static int cancel_dir_moves(struct cli *cli, const struct view *v, int *n_cancel
 	return CLI_OK;
 }
 
-static int cmd_replicas_cancel(struct cli *cli)
+static int cancel_moves(struct cli *cli, const struct view *v, const struct topic_partition *args)
 {
 	struct plan plan = { 0 };
 	struct view_walk w;
-	struct topic_partition tp;
-	struct view v;
-	int code, dirs_code, n_dir_moves;
+	int code = CLI_OK, dirs_code, n_dir_moves;
 
 	for (int i = 0; i < cli->n_args; i++)
-		if (!cli_partition_arg(cli, cli->args[i], &tp))
+		if ((code = view_require_partition(cli, v, args[i])))
+			return code;
+	view_walk_init(&w, v, NULL, 0);
+	while (view_walk_partition(&w))
+		if (image_is_moving(w.partition) && is_named(cli, args, w.topic->name, w.number))
+			add_cancel(cli, &plan, &w);
+	dirs_code = cancel_dir_moves(cli, v, args, &n_dir_moves);
+	if (plan.n > 0)
+		code = carry_out(cli, v, &plan, true);
+	else if (n_dir_moves == 0 || !out_is_for_people(cli))
+		code = nothing_to_do(cli, "no matching reassignment is in progress");
+	return code ? code : dirs_code;
+}
+
+static int cmd_replicas_cancel(struct cli *cli)
+{
+	struct topic_partition args[CLI_ARGS_MAX];
+	struct view v;
+	int code;
+
+	for (int i = 0; i < cli->n_args; i++)
+		if (!cli_partition_arg(cli, cli->args[i], &args[i]))
 			return CLI_USAGE;
 	if ((code = view_load_for_change(cli, &v)))
 		return code;
-	view_walk_init(&w, &v, NULL, 0);
-	while (view_walk_partition(&w))
-		if (image_is_moving(w.partition) && is_named(cli, w.topic->name, w.number))
-			add_cancel(cli, &plan, &w);
-	dirs_code = cancel_dir_moves(cli, &v, &n_dir_moves);
-	if (plan.n > 0)
-		code = carry_out(cli, &v, &plan, true);
-	else if (n_dir_moves == 0 || !out_is_for_people(cli))
-		code = nothing_to_do(cli, "no matching reassignment is in progress");
+	code = cancel_moves(cli, &v, args);
 	view_fini(&v);
-	return code ? code : dirs_code;
+	return code;
 }
 
 const struct cmd replicas_commands[] = {

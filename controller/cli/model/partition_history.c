@@ -68,23 +68,16 @@ int partition_history_load(struct cli *cli, struct view *v, struct partition_his
 	struct partition_event now = { .leader = -1, .leader_epoch = -1 };
 	struct topic_partition tp;
 	Weir__LogEntries *log;
-	const char *name;
 	int code;
 
 	if (!cli_partition_arg(cli, cli->args[0], &tp))
 		return CLI_USAGE;
 	if ((code = view_load_complete(cli, v)))
 		return code;
-	name = cli_z(cli, tp.topic);
-	if ((code = view_has_topics(cli, v, &name, 1)))
+	if ((code = view_require_partition(cli, v, tp)))
 		return code;
 	*s = (struct partition_history){ .topic = image_topic_named(v->image, tp.topic),
 					 .partition = tp.partition };
-	if (tp.partition >= s->topic->n_partitions)
-		return cli_fail(
-			cli, CLI_MISSING,
-			"topic %s has %d partitions: there is no %s (UNKNOWN_TOPIC_OR_PARTITION)",
-			name, s->topic->n_partitions, cli->args[0]);
 	if ((code = log_reader_all(cli, v->image->offset, &log)))
 		return code;
 	s->log_start = log->start;
