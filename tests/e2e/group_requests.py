@@ -107,6 +107,23 @@ def check_unstable_partitions(c):
     wait_for(lambda: fetch_offsets(c, "stable", both) == [(0, 3, 0), (1, 9, 0)], 30, "the transaction's offset")
 
 
+def check_many_unstable_entries(c):
+    """A scan of the transaction for each requested partition would outlast the request's timeout."""
+    n, txn = 200000, Transaction(c, "many")
+    for _ in range(n // 5000):
+        got = txn.commit_offsets(5, "many", [{"name": "t", "partitions": make_offsets(9, *[1] * 5000)}])
+        expect_eq(set(list_errors(got)), {0}, "errors of the commit")
+    wanted = [{"name": "t", "partition_indexes": [*range(2, n), 0, 1]}]
+    expect_eq([p for p, _, error in fetch_offsets(c, "many", wanted) if error], [1], "unstable partitions")
+    txn.commit_offsets(5, "many", [{"name": "t", "partitions": make_offsets(9, 0)}])
+    both = [{"name": "t", "partition_indexes": [0, 1]}]
+    expect_eq(fetch_offsets(c, "many", both), [(0, -1, 88), (1, -1, 88)], "offsets after a second commit")
+    got = call(c, "OffsetDelete", 0, group_id="many", topics=[{"name": "t", "partitions": [{"partition_index": 1}]}])
+    expect_eq((got["error_code"], list_errors(got)), (0, [0]), "errors of a deletion, which cancels every entry")
+    txn.commit()
+    wait_for(lambda: fetch_offsets(c, "many", both) == [(0, 9, 0), (1, -1, 0)], 30, "the transaction's offsets")
+
+
 def check_commits_by_topic_id(c):
     joined = send_heartbeat(c, "ids", "m", instance_id="m")
     topic_id, epoch = joined["assignment"]["topic_partitions"][0]["topic_id"], joined["member_epoch"]
@@ -198,6 +215,7 @@ def group_and_offset_requests_behave_as_in_kafka():
                      30, "the coordinators' topic")
         check_commits_while_assigning(c)
         check_unstable_partitions(c)
+        check_many_unstable_entries(c)
         check_offset_delete(c)
         check_revocation(c)
         check_static_member_changes_protocol(c)

@@ -9,6 +9,8 @@
 #include "common/base/endian.h"
 #include "kafka/offset_record.h"
 
+#include <stdlib.h>
+
 #define OFFSET_RECORD_VERSION 3     /* what every reader of the topic knows, Burrow among them */
 #define OFFSET_RECORD_WITH_EXPIRY 1 /* the one that can say when */
 #define HEADERS_BYTES_MAX 64
@@ -35,6 +37,19 @@ struct coord_change {
 	struct row rows[];
 };
 
+struct pending_key {
+	const struct coord_group *group;
+	struct str topic; /* a row's; null in a lookup that matches any key of the group */
+	int32_t partition;
+	struct row *row;
+	const struct coord_change *change;
+};
+struct pending_index {
+	size_t n;
+	struct pending_key keys[];
+};
+
+static void add_pending(struct coord_change *);
 static void committed(struct coord_write *, enum kerr);
 static void finish(struct coord_change *, enum kerr);
 static void late(struct coord_write *);
@@ -204,7 +219,7 @@ void coord_change_take(struct coord *c, struct str group, struct str topic, int3
 	change->topics = 0;
 	change->write.end = at + 1;
 	if (producer_id >= 0) {
-		list_push_back(&groups_of(c)->pending, &change->node);
+		add_pending(change);
 		return;
 	}
 	note_in_flight(change, false);
@@ -212,6 +227,24 @@ void coord_change_take(struct coord *c, struct str group, struct str topic, int3
 }
 
 /* ---- in a transaction ------------------------------------------------------------------------ */
+
+static void drop_index(struct group_coord *groups)
+{
+	mem_free(groups->index);
+	groups->index = NULL;
+}
+
+static void add_pending(struct coord_change *c)
+{
+	list_push_back(&groups_of(c->group->at)->pending, &c->node);
+	drop_index(groups_of(c->group->at));
+}
+
+static void remove_pending(struct coord_change *c)
+{
+	list_remove(&c->node);
+	drop_index(groups_of(c->group->at));
+}
 
 /* In the log: the client may end its transaction. */
 static void stored(struct coord_write *w, enum kerr e)
@@ -247,7 +280,7 @@ void coord_change_go_in_txn(struct coord_change *c, struct coord_batch *aside, i
 		finish(c, e);
 		return;
 	}
-	list_push_back(&groups_of(at)->pending, &c->node);
+	add_pending(c);
 	c->write.done = stored;
 	coord_write_resume(at, &c->write, end);
 	coord_committed(at);
@@ -259,7 +292,7 @@ void coord_change_decide(struct coord *at, int64_t producer_id, bool commits)
 	LIST_FOR (c, &groups_of(at)->pending, struct coord_change, node) {
 		if (c->producer_id != producer_id)
 			continue;
-		list_remove(&c->node);
+		remove_pending(c);
 		for (int32_t i = 0; i < c->n && commits && !c->group->is_gone; i++)
 			apply(c->group, &c->rows[i], c->write.end);
 		finish(c, KERR_NONE);
@@ -269,19 +302,58 @@ void coord_change_decide(struct coord *at, int64_t producer_id, bool commits)
 void coord_change_drop_pending(struct coord *at)
 {
 	LIST_FOR (c, &groups_of(at)->pending, struct coord_change, node) {
-		list_remove(&c->node);
+		remove_pending(c);
 		finish(c, KERR_NOT_COORDINATOR);
 	}
 }
 
+static int compare_keys(const void *a, const void *b)
+{
+	const struct pending_key *x = a, *y = b;
+
+	if (x->group != y->group)
+		return (uintptr_t)x->group < (uintptr_t)y->group ? -1 : 1;
+	if (str_null(x->topic))
+		return 0;
+	if (x->partition != y->partition)
+		return x->partition < y->partition ? -1 : 1;
+	return str_cmp(x->topic, y->topic);
+}
+
+static struct pending_index *build_index(const struct group_coord *groups)
+{
+	struct pending_index *index;
+	size_t n = 0;
+
+	LIST_FOR (c, &groups->pending, struct coord_change, node)
+		n += (size_t)c->n;
+	index = mem_alloc(sizeof(*index) + sizeof(index->keys[0]) * n);
+	LIST_FOR (c, &groups->pending, struct coord_change, node)
+		for (struct row *r = c->rows; r < c->rows + c->n; r++)
+			index->keys[index->n++] =
+				(struct pending_key){ c->group, r->topic, r->partition, r, c };
+	qsort(index->keys, index->n, sizeof(index->keys[0]), compare_keys);
+	return index;
+}
+
+/* Returns one of the equal keys, or NULL.  A request looks up each of its partitions, so a scan
+ * would make its cost quadratic. */
+static const struct pending_key *find_pending(const struct coord_group *g, struct str topic,
+					      int32_t partition)
+{
+	struct group_coord *groups = groups_of(g->at);
+	struct pending_key key = { .group = g, .topic = topic, .partition = partition };
+
+	if (list_empty(&groups->pending))
+		return NULL;
+	if (!groups->index)
+		groups->index = build_index(groups);
+	return bsearch(&key, groups->index->keys, groups->index->n, sizeof(key), compare_keys);
+}
+
 bool coord_change_is_pending(const struct coord_group *g, struct str topic, int32_t partition)
 {
-	LIST_FOR (c, &groups_of(g->at)->pending, struct coord_change, node)
-		for (int32_t i = 0; i < c->n && c->group == g; i++)
-			if (str_null(topic) ||
-			    (c->rows[i].partition == partition && str_eq(c->rows[i].topic, topic)))
-				return true;
-	return false;
+	return find_pending(g, topic, partition) != NULL;
 }
 
 struct decision {
@@ -359,10 +431,16 @@ static void late(struct coord_write *w)
 /* A removal leaves no entry to compare with, so earlier rows of open transactions are marked. */
 static void cancel_pending(const struct coord_group *g, const struct row *removal, int64_t log_end)
 {
-	LIST_FOR (c, &groups_of(g->at)->pending, struct coord_change, node)
-		for (int32_t i = 0; c->group == g && c->write.end < log_end && i < c->n; i++)
-			c->rows[i].is_cancelled |= c->rows[i].partition == removal->partition &&
-						   str_eq(c->rows[i].topic, removal->topic);
+	const struct pending_key *found = find_pending(g, removal->topic, removal->partition);
+	const struct pending_index *index = groups_of(g->at)->index;
+	const struct pending_key *k = found;
+
+	if (!found)
+		return;
+	while (k > index->keys && compare_keys(found, k - 1) == 0)
+		k--;
+	for (; k < index->keys + index->n && compare_keys(found, k) == 0; k++)
+		k->row->is_cancelled |= k->change->write.end < log_end;
 }
 
 /* The record that is later in the log wins, as in compaction.  A transaction's row counts at its

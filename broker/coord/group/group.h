@@ -22,6 +22,7 @@ struct group_coord { /* coord.data */
 	struct strmap by_id;         /* struct coord_group */
 	struct coord_group *last;    /* the last one that was looked up, or NULL */
 	struct list pending;         /* struct coord_change of open transactions */
+	struct pending_index *index; /* their keys, sorted at the first lookup; or NULL */
 	struct restoring *restoring; /* load.c */
 	bool has_unknown_records;    /* in its log, which therefore must not be rewritten */
 	struct timer expiry;
