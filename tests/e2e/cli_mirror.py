@@ -172,6 +172,29 @@ def a_stale_copy_is_kept_on_request():
 
 
 @test
+def resume_names_the_partitions_that_do_not_copy():
+    with mirror.pair() as (source, copy):
+        source.create("t", rf=1, partitions=2)
+        mirror.create(copy, source)
+        mirror.wait_caught_up(copy, source, "t")
+
+        def resume_after_gap():    # repeated, because a busy machine may outlast the command's wait
+            run(copy, "resume", "m", "--yes")
+            run(copy, "pause", "m")
+            records.produce(source, "t", "-p", "1", data=records.number_lines(0, 20))
+            source.weir("topics", "trim", "t-1", "--before", "latest", "--yes")
+            return run(copy, "resume", "m", "--yes")
+        wait_for(lambda: "t-1 has stopped: the source deleted offsets" in resume_after_gap(), 60, "a warning of the gap")
+        wait_for(lambda: "warning" not in run(copy, "resume", "m", "--yes"), 60, "a resume without a warning")
+        mirror.wait_caught_up(copy, source, "t")
+
+        run(copy, "pause", "m")
+        source.kill(1)
+        expect("warning" not in run(copy, "resume", "m", "t"), "a warning although the mirror stays paused")
+        run(copy, "resume", "m", says=("t-0 does not copy yet", "holds for 1 more"))
+
+
+@test
 def promote_names_the_clients_waits_for_them_and_survives_an_interrupt():
     with mirror.pair() as (source, copy):
         source.weir("topics", "create", "busy", "quiet", "-p", "1")

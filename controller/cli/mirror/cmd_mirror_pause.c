@@ -5,6 +5,7 @@
 #include "controller/cli/mirror/mirror_request.h"
 #include "controller/cli/mirror/mirror_state.h"
 #include "controller/cli/mirror/remote_cut.h"
+#include "controller/cli/mirror/resume_wait.h"
 #include "controller/cli/mirror/source_cluster.h"
 #include "controller/cli/mirror/trash_promise.h"
 
@@ -318,9 +319,12 @@ static int resume_mirror(struct mirror_state *m)
 		return code;
 	if (out_is_for_people(cli))
 		print_sentences(m, "resumed");
+	fflush(stdout);
 	if (cli->n_args > 1 && m->record->is_paused)
 		fprintf(stderr, "note: the whole mirror is paused; run: weir mirror resume %s\n",
 			m->name);
+	else if (n_left == 0 && !cli_switch(cli, "dry-run"))
+		resume_wait_for_copying(m);
 	if (n_left == 0)
 		return cli_switch(cli, "dry-run") ? mirror_state_require_reports(m) : CLI_OK;
 	return cli_fail(cli, CLI_PARTLY, "%d partition%s stopped; see: weir mirror describe %s",
