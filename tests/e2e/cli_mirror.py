@@ -191,6 +191,7 @@ def resume_names_the_partitions_that_do_not_copy():
         run(copy, "pause", "m")
         source.kill(1)
         expect("warning" not in run(copy, "resume", "m", "t"), "a warning although the mirror stays paused")
+        expect("warning" not in run(copy, "resume", "m", "--no-wait"), "a warning, so --no-wait has waited")
         run(copy, "resume", "m", says=("t-0 does not copy yet", "holds for 1 more"))
 
 

@@ -323,7 +323,7 @@ static int resume_mirror(struct mirror_state *m)
 	if (cli->n_args > 1 && m->record->is_paused)
 		fprintf(stderr, "note: the whole mirror is paused; run: weir mirror resume %s\n",
 			m->name);
-	else if (n_left == 0 && !cli_switch(cli, "dry-run"))
+	else if (n_left == 0 && !cli_switch(cli, "dry-run") && !cli_switch(cli, "no-wait"))
 		resume_wait_for_copying(m);
 	if (n_left == 0)
 		return cli_switch(cli, "dry-run") ? mirror_state_require_reports(m) : CLI_OK;
