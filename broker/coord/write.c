@@ -89,6 +89,11 @@ int64_t coord_get_next_offset(const struct coord *c)
 	return c->p->replica.log_end + (c->builder.n > 0 ? c->builder.head.n_records : 0);
 }
 
+bool coord_has_large_batch(const struct coord *c)
+{
+	return c->builder.n > BATCH_BYTES_KEPT;
+}
+
 void coord_write(struct coord *c, struct coord_write *w)
 {
 	w->is_late = false;

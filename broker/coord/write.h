@@ -22,6 +22,7 @@ void coord_add(struct coord *, int16_t type, const struct schema *key_schema, co
 void coord_add_record(struct coord *, struct record *r, int16_t type, const struct schema *,
 		      const void *key, int16_t version, const struct schema *, const void *value);
 int64_t coord_get_next_offset(const struct coord *); /* of the next record that is added */
+bool coord_has_large_batch(const struct coord *);    /* of records that are not appended yet */
 void coord_write(struct coord *, struct coord_write *);
 /* Without records: it is done when all that was written before is committed.  There must be
  * something that is not: coord_is_behind. */

@@ -1,6 +1,6 @@
 /* groups.c - JoinGroup(11), Heartbeat(12), LeaveGroup(13), SyncGroup(14), DescribeGroups(15),
- * ListGroups(16), DeleteGroups(42), ConsumerGroupHeartbeat(68),
- * ConsumerGroupDescribe(69): to the coordinator and back. */
+ * ListGroups(16), ConsumerGroupHeartbeat(68), ConsumerGroupDescribe(69): to the coordinator and
+ * back. */
 #include "broker/api/handlers.h"
 
 #include "broker/api/group/group_request.h"
@@ -11,7 +11,6 @@
 #include "broker/coord/group/classic_requests.h"
 #include "kafka/consumer_group_describe.h"
 #include "kafka/consumer_group_heartbeat.h"
-#include "kafka/delete_groups.h"
 #include "kafka/describe_groups.h"
 #include "kafka/heartbeat.h"
 #include "kafka/join_group.h"
@@ -161,46 +160,6 @@ enum api_ret handle_consumer_group_describe(struct req *q)
 	return group_request_send(group_request_new(q, in->n_group_ids, describe_consumer_prepare,
 						    describe_consumer_refused),
 				  describe_consumer_finish);
-}
-
-/* ---- DeleteGroups ---------------------------------------------------------------------------- */
-
-static void delete_prepare(struct group_request *g)
-{
-	const struct delete_groups_request *in = g->q->in;
-	struct delete_groups_response *out = g->q->out;
-
-	out->results[g->i].group_id = g->ask.group = in->groups_names[g->i];
-	g->ask.out = &out->results[g->i];
-	g->ask.work = coord_delete_group;
-}
-
-static void delete_refused(struct group_request *g, enum kerr e)
-{
-	((struct delete_groups_response_result *)g->ask.out)->error_code = (int16_t)e;
-}
-
-static void delete_finish(struct req *q)
-{
-	struct delete_groups_response *out = q->out;
-
-	for (int32_t i = 0; i < out->n_results; i++)
-		if (out->results[i].error_code != KERR_NONE)
-			out->results[i].error_message =
-				str_of(kerr_text(out->results[i].error_code));
-}
-
-enum api_ret handle_delete_groups(struct req *q)
-{
-	const struct delete_groups_request *in = q->in;
-	struct delete_groups_response *out = q->out;
-
-	out->n_results = in->n_groups_names;
-	out->results =
-		schema_new(&delete_groups_response_result_schema, &q->arena, in->n_groups_names);
-	return group_request_send(
-		group_request_new(q, in->n_groups_names, delete_prepare, delete_refused),
-		delete_finish);
 }
 
 /* ---- ListGroups ------------------------------------------------------------------------------ */

@@ -122,6 +122,10 @@ void coord_delete_group(struct coord *c, struct coord_request *a)
 		g->type->remove(g, a, &out->error_code);
 		return;
 	}
+	if (coord_has_large_batch(c)) { /* many deletions together could exceed a batch's limit */
+		coord_wait_briefly(c, a, 1);
+		return;
+	}
 	STRMAP_FOR (slot, &g->offsets.topics)
 		texts += slot->key.n;
 	change = coord_change_new(g, g->offsets.n, texts);
