@@ -299,11 +299,22 @@ static void ask_work(struct call *call)
 	}
 }
 
+static bool is_taking_over(const struct coord *c)
+{
+	return c->state == COORD_LOADING || c->p->replica.high_watermark < c->load_end;
+}
+
+/* The wait for a takeover counts from the request's arrival.  Otherwise each group of a request,
+ * and each request that is queued on its connection, would wait in turn. */
 void coord_wait(struct coord *c, struct coord_request *a)
 {
+	int64_t waited_ms = 0;
+
+	if (a->arrived_us && is_taking_over(c))
+		waited_ms = i64_min((env_mono_us(c->env) - a->arrived_us) / 1000, PATIENCE_MS);
 	list_push_back(&c->waiting, &a->node);
 	timer_init(&a->patience, out_of_patience, a);
-	timer_after_ms(c->env, &a->patience, PATIENCE_MS);
+	timer_after_ms(c->env, &a->patience, PATIENCE_MS - waited_ms);
 }
 
 static void retry_work(void *arg)
@@ -381,9 +392,11 @@ static void out_of_patience(void *arg)
 
 	if (c && c->p->replica.high_watermark < c->load_end)
 		suspects_note_failure(
-			c->p, (struct outage){ .cause = OUTAGE_UNREPLICATED,
-					       .since_ms = env_mono_ms(c->env) - PATIENCE_MS,
-					       .end_offset = c->load_end });
+			c->p,
+			(struct outage){ .cause = OUTAGE_UNREPLICATED,
+					 .since_ms = i64_max(env_mono_ms(c->env) - PATIENCE_MS,
+							     c->load_from_us / 1000),
+					 .end_offset = c->load_end });
 	list_remove(&a->node);
 	coord_respond(a, KERR_COORDINATOR_LOAD_IN_PROGRESS);
 }

@@ -35,6 +35,7 @@ struct coord_request {
 	struct str client_id, client_host;
 	struct str principal; /* of the caller; empty: ACLs do not apply to it */
 	struct audit_event *audit; /* receives the old offsets of a reset; or NULL */
+	int64_t arrived_us; /* at the broker, by the monotonic clock; 0: it has no client */
 	bool wants_stable; /* OffsetFetch: not while a transaction may change what is asked */
 	int64_t stable_until_ms; /* when its wait for that transaction ends; 0: it has not begun */
 	bool may_wait; /* the answer may wait for news; coord_hurry ends that */

@@ -32,6 +32,7 @@ struct group_request *group_request_new(struct req *q, int32_t n,
 		.client_host = host_of(q),
 		.principal = authz_applies(q) ? q->caller->who.principal : STR(""),
 		.audit = q->audit && q->audit->category == AUDIT_ADMIN ? q->audit : NULL,
+		.arrived_us = q->client ? q->at_us : 0,
 		.done = answered,
 		.arg = g
 	};
