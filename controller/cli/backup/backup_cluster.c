@@ -127,7 +127,7 @@ int backup_cluster_retry(struct backup_cluster *c, const char *what)
 	return backup_cluster_reload(c);
 }
 
-static bool check_part(struct backup_cluster *c, const struct cluster_part *p)
+bool backup_check_part(struct backup_cluster *c, const struct cluster_part *p)
 {
 	if (p->err)
 		backup_note_problem(c, "broker %d%s %s", p->broker, p->to.port ? " at" : ":",
@@ -139,7 +139,7 @@ bool backup_exchange(struct backup_cluster *c, int32_t broker, struct kafka_call
 {
 	struct cluster_part p = { .broker = broker, .call = call };
 
-	return !cluster_send(c->cli, &p, c->cli->timeout_ms) || check_part(c, &p);
+	return !cluster_send(c->cli, &p, c->cli->timeout_ms) || backup_check_part(c, &p);
 }
 
 /* ---- rounds ---------------------------------------------------------------------------------- */
@@ -205,7 +205,7 @@ static int run_round(struct backup_cluster *c, const struct backup_step *step, v
 	}
 	cluster_send_each(c->cli, &all, c->cli->timeout_ms);
 	for (int i = 0; !code && i < all.n; i++)
-		if (check_part(c, &all.v[i]))
+		if (backup_check_part(c, &all.v[i]))
 			code = step->handle(arg, all.v[i].call.out);
 	return code;
 }

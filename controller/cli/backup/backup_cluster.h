@@ -56,6 +56,8 @@ must_check int backup_task_failed(struct backup_cluster *, const struct backup_t
 
 /* One request to a broker.  False: c->problem says why not. */
 must_check bool backup_exchange(struct backup_cluster *, int32_t broker, struct kafka_call);
+/* The same check for a part that the caller has sent. */
+must_check bool backup_check_part(struct backup_cluster *, const struct cluster_part *);
 /* After a failed attempt: waits and reloads the view, or gives up with c->problem. */
 must_check int backup_cluster_retry(struct backup_cluster *, const char *what);
 void backup_note_problem(struct backup_cluster *, const char *fmt, ...) printf_like(2, 3);

@@ -3,6 +3,7 @@
 
 #include "common/wire/kerr.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/coordinator_lookup.h"
 #include "kafka/alter_share_group_offsets.h"
 #include "kafka/describe_share_group_offsets.h"
 #include "kafka/list_groups.h"
@@ -12,8 +13,9 @@
 #include <stdlib.h>
 
 enum { LIST_VERSION = 4, COMMIT_VERSION = 8 };
-#define RETRY (-1)     /* in place of an exit code */
-#define IS_ACTIVE (-2) /* likewise: the group has members */
+#define BATCH_GROUPS 256 /* share their round trips, and are in memory together */
+#define RETRY (-1)       /* in place of an exit code */
+#define IS_ACTIVE (-2)   /* likewise: the group has members */
 
 static int judge_error(struct backup_cluster *c, struct str group, int error)
 {
@@ -31,32 +33,32 @@ static bool is_type_refused(int error)
 	return error == KERR_GROUP_ID_NOT_FOUND || error == KERR_UNSUPPORTED_VERSION;
 }
 
-/* All offsets of one group, in cli->mem. */
-static int fetch_offsets(struct backup_cluster *c, int32_t broker, struct str group,
-			 struct offset_fetch_response *out)
+static struct kafka_call build_fetch(struct cli *cli, struct str group, bool is_share)
 {
-	if (!backup_exchange(c, broker, requests_build_offset_fetch(&c->cli->mem, group, out)))
-		return RETRY;
-	return judge_error(c, group, out->error_code);
+	return is_share ? requests_build_share_offsets(&cli->mem, group, NULL)
+			: requests_build_offset_fetch(&cli->mem, group, NULL);
 }
 
-/* All start offsets of one share group, in cli->mem; none if there can be no such group. */
-static int fetch_share_starts(struct backup_cluster *c, int32_t broker, struct str group,
+static int check_offsets(struct backup_cluster *c, struct str group, const struct cluster_part *p)
+{
+	const struct offset_fetch_response *out = p->call.out;
+
+	return backup_check_part(c, p) ? judge_error(c, group, out->error_code) : RETRY;
+}
+
+/* `said` stays empty if there can be no such share group. */
+static int check_share_starts(struct backup_cluster *c, struct str group,
+			      const struct cluster_part *p,
 			      struct describe_share_group_offsets_response_group *said)
 {
-	struct describe_share_group_offsets_request_group one = { .group_id = group,
-								  .n_topics = -1 };
-	struct describe_share_group_offsets_request in = { .groups = &one, .n_groups = 1 };
-	struct describe_share_group_offsets_response out;
+	const struct describe_share_group_offsets_response *out = p->call.out;
 
 	*said = (struct describe_share_group_offsets_response_group){ 0 };
-	if (!backup_exchange(c, broker,
-			     requests_make_call(API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, &in, &out)) ||
-	    out.n_groups != 1)
+	if (!backup_check_part(c, p) || out->n_groups != 1)
 		return RETRY;
-	if (is_type_refused(out.groups->error_code))
+	if (is_type_refused(out->groups->error_code))
 		return CLI_OK;
-	*said = *out.groups;
+	*said = *out->groups;
 	return judge_error(c, group, said->error_code);
 }
 
@@ -67,12 +69,11 @@ static ProtobufCBinaryData copy_bytes(struct arena *mem, struct str s)
 	return (ProtobufCBinaryData){ s.n, (uint8_t *)(uintptr_t)arena_str(mem, s).at };
 }
 
-static int read_group(struct backup_cluster *c, int32_t broker, struct str group,
+static int read_group(struct backup_cluster *c, struct str group, const struct cluster_part *part,
 		      Weir__BackupManifest *m)
 {
-	struct offset_fetch_response *said =
-		schema_new(&offset_fetch_response_schema, &c->cli->mem, 1);
-	int code = fetch_offsets(c, broker, group, said);
+	const struct offset_fetch_response *said = part->call.out;
+	int code = check_offsets(c, group, part);
 	ProtobufCBinaryData name = copy_bytes(&c->mem, group);
 
 	for (int32_t i = 0; !code && i < said->n_topics; i++) {
@@ -99,11 +100,11 @@ static int read_group(struct backup_cluster *c, int32_t broker, struct str group
 	return code;
 }
 
-static int read_share_group(struct backup_cluster *c, int32_t broker, struct str group,
-			    Weir__BackupManifest *m)
+static int read_share_group(struct backup_cluster *c, struct str group,
+			    const struct cluster_part *part, Weir__BackupManifest *m)
 {
 	struct describe_share_group_offsets_response_group said;
-	int code = fetch_share_starts(c, broker, group, &said);
+	int code = check_share_starts(c, group, part, &said);
 	ProtobufCBinaryData name = copy_bytes(&c->mem, group);
 
 	for (int32_t i = 0; !code && i < said.n_topics; i++) {
@@ -128,6 +129,29 @@ static int read_share_group(struct backup_cluster *c, int32_t broker, struct str
 	return code;
 }
 
+static bool is_share_group(const struct list_groups_response_group *g)
+{
+	return str_eq(g->protocol_type, STR("share"));
+}
+
+static int read_groups(struct backup_cluster *c, int32_t broker,
+		       const struct list_groups_response_group *v, int n, Weir__BackupManifest *m)
+{
+	struct arena_mark mark = arena_mark(&c->cli->mem);
+	struct cluster_parts all = { 0 };
+	int code = CLI_OK;
+
+	for (int i = 0; i < n; i++)
+		cluster_add_part(c->cli, &all, broker,
+				 build_fetch(c->cli, v[i].group_id, is_share_group(&v[i])));
+	cluster_send_each(c->cli, &all, c->cli->timeout_ms);
+	for (int i = 0; !code && i < n; i++)
+		code = is_share_group(&v[i]) ? read_share_group(c, v[i].group_id, &all.v[i], m)
+					     : read_group(c, v[i].group_id, &all.v[i], m);
+	arena_release(&c->cli->mem, mark);
+	return code;
+}
+
 static int read_broker(struct backup_cluster *c, int32_t broker, Weir__BackupManifest *m)
 {
 	struct list_groups_response out;
@@ -139,15 +163,9 @@ static int read_broker(struct backup_cluster *c, int32_t broker, Weir__BackupMan
 			     requests_make_call(API_LIST_GROUPS, LIST_VERSION, &in, &out)))
 		return RETRY;
 	code = judge_error(c, STR("*"), out.error_code);
-	for (int32_t i = 0; !code && i < out.n_groups; i++) {
-		struct arena_mark mark = arena_mark(&c->cli->mem);
-
-		if (str_eq(out.groups[i].protocol_type, STR("share")))
-			code = read_share_group(c, broker, out.groups[i].group_id, m);
-		else
-			code = read_group(c, broker, out.groups[i].group_id, m);
-		arena_release(&c->cli->mem, mark);
-	}
+	for (int32_t i = 0; !code && i < out.n_groups; i += BATCH_GROUPS)
+		code = read_groups(c, broker, out.groups + i,
+				   i32_min(out.n_groups - i, BATCH_GROUPS), m);
 	return code;
 }
 
@@ -191,14 +209,6 @@ static int compare_commits(const void *a, const void *b)
 	order = order ? order : x->is_share - y->is_share;
 	order = order ? order : str_cmp(x->topic, y->topic);
 	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
-
-static int find_coordinator(struct backup_cluster *c, struct str group, int32_t *broker)
-{
-	struct str message;
-	int error = cluster_find_coordinator(c->cli, COORDINATOR_OF_GROUP, group, broker, &message);
-
-	return judge_error(c, group, error);
 }
 
 /* Sets the offset to -1 if the group's existing position stays.  A higher one is replaced, because
@@ -255,16 +265,15 @@ static void build_share_reset(struct arena *mem, const struct restored_commit *v
 	}
 }
 
-static int reset_share_group(struct backup_cluster *c, struct restored_commit *v, size_t n)
+static int reset_share_group(struct backup_cluster *c, struct restored_commit *v, size_t n,
+			     const struct cluster_part *fetched)
 {
 	struct alter_share_group_offsets_request in = { .group_id = v->group };
 	struct describe_share_group_offsets_response_group said;
 	struct alter_share_group_offsets_response out;
-	int32_t broker = -1;
-	int code;
+	int code = check_share_starts(c, v->group, fetched, &said);
 
-	if ((code = find_coordinator(c, v->group, &broker)) ||
-	    (code = fetch_share_starts(c, broker, v->group, &said)))
+	if (code)
 		return code;
 	for (int32_t i = 0; i < said.n_topics; i++)
 		for (int32_t k = 0; k < said.topics[i].n_partitions; k++) {
@@ -278,7 +287,7 @@ static int reset_share_group(struct backup_cluster *c, struct restored_commit *v
 	build_share_reset(&c->cli->mem, v, n, &in);
 	if (in.n_topics == 0)
 		return CLI_OK;
-	if (!backup_exchange(c, broker,
+	if (!backup_exchange(c, fetched->broker,
 			     requests_make_call(API_ALTER_SHARE_GROUP_OFFSETS, 0, &in, &out)))
 		return RETRY;
 	if (out.error_code == KERR_NON_EMPTY_GROUP)
@@ -323,63 +332,160 @@ static void build_commit(struct arena *mem, const struct restored_commit *v, siz
 	}
 }
 
-static int commit_group(struct backup_cluster *c, struct restored_commit *v, size_t n)
-{
-	struct offset_fetch_response *said =
-		schema_new(&offset_fetch_response_schema, &c->cli->mem, 1);
-	struct offset_commit_response out;
-	struct offset_commit_request in;
-	int32_t broker = -1;
-	int code;
+struct restored_group {
+	struct restored_commit *v;
+	size_t n;
+	int code; /* RETRY until it is done */
+};
+/* The requests of one stage, with the group of each. */
+struct group_requests {
+	struct cluster_parts parts;
+	struct restored_group *groups[BATCH_GROUPS];
+};
 
-	if (v->is_share)
-		return reset_share_group(c, v, n);
-	if ((code = find_coordinator(c, v->group, &broker)) ||
-	    (code = fetch_offsets(c, broker, v->group, said)))
+static void add_request(struct cli *cli, struct group_requests *all, struct restored_group *g,
+			int32_t broker, struct kafka_call call)
+{
+	all->groups[all->parts.n] = g;
+	cluster_add_part(cli, &all->parts, broker, call);
+}
+
+static int fetch_existing(struct backup_cluster *c, struct restored_group *groups, int n,
+			  struct group_requests *fetches)
+{
+	struct coordinator *coordinators[BATCH_GROUPS];
+
+	for (int i = 0; i < n; i++)
+		coordinators[i] = coordinator_new(c->cli, COORDINATOR_OF_GROUP, groups[i].v->group);
+	coordinator_find_all(c->cli, coordinators, n);
+	for (int i = 0; i < n; i++) {
+		const struct restored_commit *first = groups[i].v;
+		int code = judge_error(c, first->group, coordinators[i]->error);
+
+		if (code > 0)
+			return code;
+		if (code != RETRY)
+			add_request(c->cli, fetches, &groups[i], coordinators[i]->id,
+				    build_fetch(c->cli, first->group, first->is_share));
+	}
+	cluster_send_each(c->cli, &fetches->parts, c->cli->timeout_ms);
+	return CLI_OK;
+}
+
+static int prepare_commit(struct backup_cluster *c, struct restored_group *g,
+			  const struct cluster_part *fetched, struct group_requests *commits)
+{
+	struct offset_commit_request *in = arena_must(&c->cli->mem, sizeof(*in));
+	int code = check_offsets(c, g->v->group, fetched);
+
+	if (code)
 		return code;
-	drop_existing(c->cli, said, v, n);
-	build_commit(&c->cli->mem, v, n, &in);
-	if (in.n_topics == 0)
+	drop_existing(c->cli, fetched->call.out, g->v, g->n);
+	build_commit(&c->cli->mem, g->v, g->n, in);
+	if (in->n_topics == 0)
 		return CLI_OK;
-	if (!backup_exchange(c, broker,
-			     requests_make_call(API_OFFSET_COMMIT, COMMIT_VERSION, &in, &out)))
-		return RETRY;
-	for (int32_t i = 0; i < out.n_topics; i++)
-		for (int32_t k = 0; !code && k < out.topics[i].n_partitions; k++) {
-			int error = out.topics[i].partitions[k].error_code;
+	add_request(c->cli, commits, g, fetched->broker,
+		    requests_make_call(API_OFFSET_COMMIT, COMMIT_VERSION, in, NULL));
+	return RETRY;
+}
+
+static int check_commit(struct backup_cluster *c, struct str group, const struct cluster_part *p)
+{
+	const struct offset_commit_response *out = p->call.out;
+	int code = backup_check_part(c, p) ? CLI_OK : RETRY;
+
+	for (int32_t i = 0; !code && i < out->n_topics; i++)
+		for (int32_t k = 0; !code && k < out->topics[i].n_partitions; k++) {
+			int error = out->topics[i].partitions[k].error_code;
 
 			code = error == KERR_UNKNOWN_MEMBER_ID ||
 					       error == KERR_REBALANCE_IN_PROGRESS
 				       ? IS_ACTIVE
-				       : judge_error(c, v->group, error);
+				       : judge_error(c, group, error);
 		}
+	return code;
+}
+
+/* One attempt, which sets each group's code.  Returns an exit code. */
+static int commit_groups(struct backup_cluster *c, struct restored_group *groups, int n)
+{
+	struct group_requests fetches = { 0 }, commits = { 0 };
+	int code = fetch_existing(c, groups, n, &fetches);
+
+	for (int i = 0; code <= 0 && i < fetches.parts.n; i++) {
+		struct restored_group *g = fetches.groups[i];
+
+		code = g->code = g->v->is_share
+					 ? reset_share_group(c, g->v, g->n, &fetches.parts.v[i])
+					 : prepare_commit(c, g, &fetches.parts.v[i], &commits);
+	}
+	if (code > 0)
+		return code;
+	cluster_send_each(c->cli, &commits.parts, c->cli->timeout_ms);
+	for (int i = 0; code <= 0 && i < commits.parts.n; i++) {
+		struct restored_group *g = commits.groups[i];
+
+		code = g->code = check_commit(c, g->v->group, &commits.parts.v[i]);
+	}
+	return i32_max(code, CLI_OK);
+}
+
+/* Returns the number of groups that are left for another attempt. */
+static int drop_finished(struct cli *cli, struct restored_group *groups, int n,
+			 int *n_active_groups)
+{
+	int n_left = 0;
+
+	for (int i = 0; i < n; i++) {
+		if (groups[i].code == IS_ACTIVE) {
+			fprintf(stderr,
+				"note: group %s has members, so its offsets were not changed\n",
+				text_of_user_str(cli, groups[i].v->group));
+			++*n_active_groups;
+		}
+		if (groups[i].code == RETRY)
+			groups[n_left++] = groups[i];
+	}
+	return n_left;
+}
+
+static int restore_batch(struct backup_cluster *c, struct restored_group *groups, int n,
+			 int *n_active_groups)
+{
+	int code = CLI_OK;
+
+	c->stalled_ms = 0;
+	while (!code && n > 0) {
+		struct arena_mark mark = arena_mark(&c->cli->mem);
+		int n_before = n;
+
+		code = commit_groups(c, groups, n);
+		n = drop_finished(c->cli, groups, n, n_active_groups);
+		arena_release(&c->cli->mem, mark);
+		if (n < n_before)
+			c->stalled_ms = 0;
+		if (!code && n > 0)
+			code = backup_cluster_retry(c, "commit offsets");
+	}
 	return code;
 }
 
 int backup_offsets_restore(struct backup_cluster *c, struct restored_commit *v, size_t n,
 			   int *n_active_groups)
 {
-	int code = CLI_OK;
+	struct restored_group groups[BATCH_GROUPS];
+	int code = CLI_OK, n_groups = 0;
 
 	qsort(v, n, sizeof(*v), compare_commits);
 	for (size_t first = 0, end = 0; !code && first < n; first = end) {
-		struct arena_mark mark = arena_mark(&c->cli->mem);
-
 		while (end < n && str_eq(v[end].group, v[first].group) &&
 		       v[end].is_share == v[first].is_share)
 			end++;
-		c->stalled_ms = 0;
-		while ((code = commit_group(c, v + first, end - first)) == RETRY)
-			if ((code = backup_cluster_retry(c, "commit offsets")))
-				break;
-		if (code == IS_ACTIVE) {
-			fprintf(stderr,
-				"note: group %s has members, so its offsets were not changed\n",
-				text_of_user_str(c->cli, v[first].group));
-			++*n_active_groups;
-			code = CLI_OK;
+		groups[n_groups++] = (struct restored_group){ v + first, end - first, RETRY };
+		if (n_groups == BATCH_GROUPS || end == n) {
+			code = restore_batch(c, groups, n_groups, n_active_groups);
+			n_groups = 0;
 		}
-		arena_release(&c->cli->mem, mark);
 	}
 	return code;
 }

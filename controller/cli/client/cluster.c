@@ -19,9 +19,11 @@
 #define LOOKUP_PAUSE_MS 1000 /* so that a dead broker does not cause a lookup for each request */
 #define RETRY_PAUSE_MS 100
 #define SHARES_MAX 3 /* of the time left, when other addresses can still be tried */
-#define PIPELINE_MAX 3
 #define JOBS_MAX 256 /* at a time */
-#define FIND_VERSION 3
+/* Requests are sent without reading as long as the socket's buffer holds them: a broker stops
+ * reading while many responses are unread.  Three always go together, as for offsets_fill. */
+#define PIPELINE_BYTES (32 << 10)
+#define PIPELINE_MIN 3
 
 struct silence {
 	int64_t waited_ms, until_ms;
@@ -263,8 +265,6 @@ static bool route_part(struct cli *cli, struct cluster_part *p, int64_t timeout_
 
 static void learn_from_response(struct cluster *c, const struct kafka_call *call)
 {
-	if (call->key == API_FIND_COORDINATOR)
-		routes_learn_coordinators(&c->routes, call->version, call->out);
 	if (call->key != API_METADATA || !routes_learn_brokers(&c->routes, call->out))
 		return;
 	(void)routes_learn_leaders(&c->routes, call->out);
@@ -517,47 +517,69 @@ struct broker_job {
 	bool has_thread;
 };
 
-/* Sends the first offset lookups in one round trip.  Returns how many parts have an outcome. */
-static int pipeline_parts(struct broker_job *job)
+/* Other requests can change their result if another one waits behind them, as a fetch does. */
+static bool can_pipeline(int api_key)
+{
+	switch (api_key) {
+	case API_CONSUMER_GROUP_DESCRIBE:
+	case API_DESCRIBE_GROUPS:
+	case API_DESCRIBE_SHARE_GROUP_OFFSETS:
+	case API_FIND_COORDINATOR:
+	case API_LIST_OFFSETS:
+	case API_OFFSET_COMMIT:
+	case API_OFFSET_FETCH:
+	case API_SHARE_GROUP_DESCRIBE: return true;
+	default: return false;
+	}
+}
+
+/* Sends parts of one API in one round trip.  Returns how many have an outcome, which is none if
+ * the broker had closed an idle connection. */
+static int pipeline_parts(struct broker_job *job, struct cluster_part **v, int n)
 {
 	int64_t deadline_ms = cli_now_ms() + job->timeout_ms;
 	struct kafka *k = &job->connection;
-	bool was_idle = k->fd >= 0;
+	bool may_repeat = k->fd >= 0 && routes_is_repeatable(v[0]->call.key);
 	int n_sent = 0, n_done = 0;
+	size_t bytes = 0;
 	enum err e = ERR_OK;
 
-	while (!e && n_sent < i32_min(job->n, PIPELINE_MAX) &&
-	       job->parts[n_sent]->call.key == API_LIST_OFFSETS) {
-		struct cluster_part *p = job->parts[n_sent++];
+	while (!e && n_sent < n && v[n_sent]->call.key == v[0]->call.key &&
+	       (n_sent < PIPELINE_MIN || bytes < PIPELINE_BYTES)) {
+		struct cluster_part *p = v[n_sent++];
 
 		e = prepare_connection(&job->cli, p, k, deadline_ms);
 		p->is_sent = !e;
 		e = e ? e : kafka_send(k, &p->call, deadline_ms);
+		bytes += k->last_request_bytes;
 	}
-	while (!e && n_done < n_sent &&
-	       !(e = kafka_receive(k, &job->parts[n_done]->call, deadline_ms)))
+	while (!e && n_done < n_sent && !(e = kafka_receive(k, &v[n_done]->call, deadline_ms))) {
 		n_done++;
-	if (e == ERR_CLOSED && was_idle)
+		deadline_ms = cli_now_ms() + job->timeout_ms; /* the broker serves them in turn */
+	}
+	if (e == ERR_CLOSED && may_repeat)
 		kafka_close(k); /* the rest is sent again */
 	else if (e)
-		cluster_fail_part(job->parts[n_done++], k, e);
+		cluster_fail_part(v[n_done++], k, e);
 	return n_done;
 }
 
 static void *run_job(void *arg)
 {
 	struct broker_job *job = arg;
+	struct cluster_part **v = job->parts;
 
 	job->cli.bufs = bufpool_new(0);
-	for (int i = pipeline_parts(job); i < job->n; i++) {
-		struct cluster_part *p = job->parts[i];
-
-		if (i > 0 && job->parts[i - 1]->err) {
-			p->err = job->parts[i - 1]->err;
-			p->problem = job->parts[i - 1]->problem;
-			p->is_rejected = job->parts[i - 1]->is_rejected;
+	for (int i = 0; i < job->n;) {
+		if (i > 0 && v[i - 1]->err) {
+			v[i]->err = v[i - 1]->err;
+			v[i]->problem = v[i - 1]->problem;
+			v[i]->is_rejected = v[i - 1]->is_rejected;
+			i++;
+		} else if (i + 1 < job->n && can_pipeline(v[i]->call.key)) {
+			i += pipeline_parts(job, v + i, job->n - i);
 		} else {
-			exchange_part(&job->cli, p, &job->connection, job->timeout_ms);
+			exchange_part(&job->cli, v[i++], &job->connection, job->timeout_ms);
 		}
 	}
 	bufpool_free(job->cli.bufs);
@@ -601,6 +623,14 @@ static void finish_job(struct cli *cli, struct broker_job *job)
 		learn_from_part(cli->cluster, job->parts[i], job->timeout_ms);
 	mem_free(job->parts);
 	mem_free(job);
+}
+
+void cluster_add_part(struct cli *cli, struct cluster_parts *all, int32_t broker,
+		      struct kafka_call call)
+{
+	call.out = schema_new(call.out_schema, &cli->mem, 1);
+	all->v = cli_grow_array(cli, all->v, all->n, sizeof(*all->v));
+	all->v[all->n++] = (struct cluster_part){ .broker = broker, .call = call };
 }
 
 void cluster_send_each(struct cli *cli, struct cluster_parts *all, int64_t timeout_ms)
@@ -692,7 +722,7 @@ const char *cluster_name_failed(struct cli *cli, const struct cluster_parts *all
 		.at;
 }
 
-/* ---- leaders and coordinators ---------------------------------------------------------------- */
+/* ---- leaders --------------------------------------------------------------------------------- */
 
 int32_t cluster_find_leader(struct cli *cli, struct str topic, int32_t partition)
 {
@@ -713,46 +743,6 @@ struct cluster_part cluster_load_metadata(struct cli *cli, const char *const *to
 
 	(void)send_to_any(cli, &p, timeout_ms, cli->timeout_ms);
 	return p;
-}
-
-int cluster_find_coordinator(struct cli *cli, enum coordinator_kind kind, struct str key,
-			     int32_t *broker, struct str *message)
-{
-	struct find_coordinator_request in = { .key = key, .key_type = (int8_t)kind };
-	struct find_coordinator_response out;
-
-	*message = STR("no broker responds");
-	if (cluster_request(cli, CLUSTER_ANY_BROKER,
-			    requests_make_call(API_FIND_COORDINATOR, FIND_VERSION, &in, &out),
-			    CLUSTER_REQUEST_MS))
-		return KERR_NETWORK_EXCEPTION;
-	*broker = out.node_id;
-	*message = out.error_message;
-	return out.error_code;
-}
-
-int cluster_require_coordinator(struct cli *cli, enum coordinator_kind kind, const char *key,
-				int32_t *broker)
-{
-	const char *noun = kind == COORDINATOR_OF_GROUP ? "group" : "transactional id";
-	struct str message;
-	int error;
-
-	if (strlen(key) > INT16_MAX)
-		return cli_fail(cli, CLI_USAGE,
-				"the name has %zu bytes, but the limit for a %s is %d", strlen(key),
-				noun, INT16_MAX);
-	if (!(error = cluster_find_coordinator(cli, kind, str_of(key), broker, &message)))
-		return CLI_OK;
-	if (error == KERR_NETWORK_EXCEPTION)
-		return cli_fail(cli, CLI_UNREACHABLE, "no broker returned the coordinator of %s %s",
-				noun, key);
-	if (error == KERR_GROUP_AUTHORIZATION_FAILED ||
-	    error == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-		return cli_fail(cli, CLI_DENIED, "the ACLs do not allow describing %s %s (%s)",
-				noun, key, kerr_name(error));
-	cli_fail_code(cli, error, message, "%s %s has no coordinator", noun, key);
-	return CLI_UNREACHABLE;
 }
 
 bool cluster_await_retry(int api_key, int error_code, int64_t deadline_ms)

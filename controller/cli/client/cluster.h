@@ -1,4 +1,4 @@
-/* cluster.h - blocking requests to one broker, any broker, several brokers or a coordinator.
+/* cluster.h - blocking requests to one broker, any broker or several brokers.
  *
  *  1. Addresses come from the Metadata response of the bootstrap listener.  They are chosen by
  *     security protocol only where that gives none, as with nothing but a controller's address.
@@ -26,7 +26,7 @@ void cluster_set_bootstrap(struct cli *, const struct broker_addresses *, int fi
 void cluster_set_image(struct cli *, const struct image *);
 /* For a cluster that may be an older Kafka: from now on a call's version is an upper limit. */
 void cluster_negotiate_versions(struct cli *);
-/* It learns from every Metadata and FindCoordinator response that passes through this module. */
+/* It learns from every Metadata response that passes through this module. */
 struct routes *cluster_get_routes(struct cli *);
 /* Port 0: the broker has no address. */
 struct addr cluster_find_address(struct cli *, int32_t broker);
@@ -48,6 +48,9 @@ struct cluster_parts {
 	int n, n_failed;
 };
 
+/* Allocates the call's `out`. */
+void cluster_add_part(struct cli *, struct cluster_parts *, int32_t broker, struct kafka_call);
+
 /* CLUSTER_ANY_BROKER tries each address once, for timeout_ms each and --timeout in all.  After a
  * broker has timed out, reads from it fail at once for as long again, or until a new view. */
 must_check enum err cluster_send(struct cli *, struct cluster_part *, int64_t timeout_ms);
@@ -60,7 +63,8 @@ must_check enum err cluster_request_at(struct cli *, struct addr, struct kafka_c
 /* Checks that a broker responds at the address. */
 must_check enum err kafka_knock(struct cli *, struct addr, int64_t deadline_ms);
 /* Serves the brokers concurrently, so that silent ones cost one timeout in all.  The parts of one
- * broker are sent in order, and share its first failure.  Sets n_failed. */
+ * broker are sent in order, and share its first failure.  Those about groups and offsets are
+ * pipelined, and each response has its own timeout.  Sets n_failed. */
 void cluster_send_each(struct cli *, struct cluster_parts *, int64_t timeout_ms);
 /* The same request to all brokers in service; allocates each part's call.out. */
 struct cluster_parts cluster_request_all(struct cli *, struct kafka_call, int64_t timeout_ms);
@@ -78,14 +82,6 @@ int32_t cluster_find_leader(struct cli *, struct str topic, int32_t partition);
 /* Requests Metadata from any broker; n = -1: of all topics.  The response is in call.out. */
 struct cluster_part cluster_load_metadata(struct cli *, const char *const *topics, int32_t n,
 					  int64_t timeout_ms);
-
-enum coordinator_kind { COORDINATOR_OF_GROUP, COORDINATOR_OF_TRANSACTION }; /* as on the wire */
-/* Returns Kafka's error code, NETWORK_EXCEPTION if no broker responds. */
-must_check int cluster_find_coordinator(struct cli *, enum coordinator_kind, struct str key,
-					int32_t *broker, struct str *message);
-/* The same, but prints the error and returns an exit code. */
-must_check int cluster_require_coordinator(struct cli *, enum coordinator_kind, const char *key,
-					   int32_t *broker);
 
 /* For retry loops: true, after a pause, if routes_classify_error allows another attempt and there
  * is time for it.  The caller then looks up the leader or coordinator again. */

@@ -87,7 +87,7 @@ static int get_outcome(const struct cluster_part *part)
 
 /* ---- coordinators ---------------------------------------------------------------------------- */
 
-static bool is_coordinator_moving(int error)
+bool dispatch_is_coordinator_moving(int error)
 {
 	return error == KERR_NOT_COORDINATOR || error == KERR_COORDINATOR_NOT_AVAILABLE ||
 	       error == KERR_COORDINATOR_LOAD_IN_PROGRESS;
@@ -96,34 +96,94 @@ static bool is_coordinator_moving(int error)
 int dispatch_find_coordinator(struct cli *cli, enum coordinator_kind kind, const char *key,
 			      struct coordinator **out)
 {
-	*out = arena_must(&cli->mem, sizeof(**out));
-	**out = (struct coordinator){ kind, key, ROUTES_NO_BROKER };
-	return cluster_require_coordinator(cli, kind, key, &(*out)->id);
+	*out = coordinator_new(cli, kind, str_of(key));
+	coordinator_find_all(cli, out, 1);
+	return coordinator_check_found(cli, *out);
+}
+
+static enum routes_action choose_action(const struct cluster_part *p)
+{
+	int error = p->err && !p->is_sent ? KERR_NOT_COORDINATOR : get_outcome(p);
+
+	if (p->is_rejected || (!p->err && !dispatch_is_coordinator_moving(error)))
+		return ROUTES_DONE;
+	return routes_classify_error(p->call.key, error);
+}
+
+struct coordinator_round {
+	struct coordinator_request **pending;
+	struct cluster_parts parts; /* one for each pending request */
+	struct coordinator **moved;
+	int n_moved;
+};
+
+/* Keeps the requests that may be sent again. */
+static void send_round(struct cli *cli, struct coordinator_round *r, int64_t timeout_ms)
+{
+	int n = r->parts.n;
+
+	for (int i = 0; i < n; i++)
+		r->parts.v[i] = (struct cluster_part){ .broker = r->pending[i]->to->id,
+						       .call = r->pending[i]->call };
+	cluster_send_each(cli, &r->parts, timeout_ms);
+	r->parts.n = r->n_moved = 0;
+	for (int i = 0; i < n; i++) {
+		enum routes_action action = choose_action(&r->parts.v[i]);
+
+		r->pending[i]->err = r->parts.v[i].err;
+		if (action == ROUTES_DONE || action == ROUTES_FAIL)
+			continue;
+		if (action != ROUTES_RETRY)
+			r->moved[r->n_moved++] = r->pending[i]->to;
+		r->pending[r->parts.n] = r->pending[i];
+		r->parts.v[r->parts.n++] = r->parts.v[i];
+	}
+}
+
+/* Drops the requests whose coordinator is still the broker that did not respond. */
+static void reroute_round(struct cli *cli, struct coordinator_round *r)
+{
+	int n = r->parts.n;
+
+	coordinator_find_all(cli, r->moved, r->n_moved);
+	r->parts.n = 0;
+	for (int i = 0; i < n; i++)
+		if (!r->pending[i]->err || r->pending[i]->to->id != r->parts.v[i].broker)
+			r->pending[r->parts.n++] = r->pending[i];
+}
+
+void dispatch_to_each_coordinator(struct cli *cli, struct coordinator_request *v, int n,
+				  int64_t timeout_ms)
+{
+	size_t capacity = (size_t)n + 1;
+	struct coordinator_round r = {
+		.pending = arena_must(&cli->mem, capacity * sizeof(*r.pending)),
+		.parts = { .v = arena_must(&cli->mem, capacity * sizeof(*r.parts.v)), .n = n },
+		.moved = arena_must(&cli->mem, capacity * sizeof(*r.moved)),
+	};
+
+	for (int i = 0; i < n; i++) {
+		r.pending[i] = &v[i];
+		if (!v[i].call.out)
+			v[i].call.out = schema_new(v[i].call.out_schema, &cli->mem, 1);
+	}
+	for (int64_t deadline_ms = 0; r.parts.n > 0; reroute_round(cli, &r)) {
+		send_round(cli, &r, timeout_ms);
+		if (!deadline_ms)
+			deadline_ms = compute_deadline(cli, MOVE_MS);
+		if (r.parts.n == 0 ||
+		    !cluster_await_retry(v->call.key, KERR_NOT_COORDINATOR, deadline_ms))
+			break;
+	}
 }
 
 enum err dispatch_to_coordinator(struct cli *cli, struct coordinator *c, struct kafka_call call,
 				 int64_t timeout_ms)
 {
-	for (int64_t deadline_ms = 0;;) {
-		struct cluster_part part = { .broker = c->id, .call = call };
-		enum err e = cluster_send(cli, &part, timeout_ms);
-		int error = e && !part.is_sent ? KERR_NOT_COORDINATOR : get_outcome(&part);
-		struct str message;
-		int32_t found;
+	struct coordinator_request request = { .to = c, .call = call };
 
-		if (!e && !is_coordinator_moving(error))
-			return ERR_OK;
-		if (!deadline_ms)
-			deadline_ms = compute_deadline(cli, MOVE_MS);
-		if (part.is_rejected || !cluster_await_retry(call.key, error, deadline_ms))
-			return e;
-		if (routes_classify_error(call.key, error) == ROUTES_RETRY ||
-		    cluster_find_coordinator(cli, c->kind, str_of(c->key), &found, &message))
-			found = c->id;
-		if (e && found == c->id)
-			return e;
-		c->id = found;
-	}
+	dispatch_to_each_coordinator(cli, &request, 1, timeout_ms);
+	return request.err;
 }
 
 struct cluster_parts dispatch_to_coordinators(struct cli *cli, struct kafka_call call,
@@ -136,7 +196,7 @@ struct cluster_parts dispatch_to_coordinators(struct cli *cli, struct kafka_call
 	for (int i = 0; i < all.n; i++) {
 		struct cluster_part *p = &all.v[i];
 
-		while (is_coordinator_moving(get_outcome(p)) &&
+		while (dispatch_is_coordinator_moving(get_outcome(p)) &&
 		       cluster_await_retry(call.key, get_outcome(p), deadline_ms))
 			p->err = cluster_request(cli, p->broker, p->call, timeout_ms);
 		if (!p->err && get_outcome(p))
@@ -218,11 +278,9 @@ static void send_pending(struct cli *cli, struct partition_tasks *all,
 			batch.v[i]->error = KERR_NETWORK_EXCEPTION;
 		}
 		call = api->build(cli, queries, batch.n, first->arg ? first->arg : arg);
-		call.out = schema_new(call.out_schema, &cli->mem, 1);
 		batches = cli_grow_array(cli, batches, parts.n, sizeof(*batches));
-		parts.v = cli_grow_array(cli, parts.v, parts.n, sizeof(*parts.v));
 		batches[parts.n] = batch;
-		parts.v[parts.n++] = (struct cluster_part){ .broker = first->broker, .call = call };
+		cluster_add_part(cli, &parts, first->broker, call);
 	}
 	cluster_send_each(cli, &parts, timeout_ms);
 	for (int i = 0; batches && i < parts.n; i++)
@@ -311,6 +369,14 @@ void dispatch_list_offsets(struct cli *cli, struct partition_tasks *all, enum re
 						  build_list_offsets, NULL };
 
 	dispatch_to_partitions(cli, all, &api, &limit, timeout_ms);
+}
+
+void dispatch_find_times(struct cli *cli, struct partition_tasks *all)
+{
+	static const struct partition_api api = { API_LIST_OFFSETS, 1, build_list_offsets, NULL };
+	static const enum read_limit limit = UP_TO_HIGH_WATERMARK;
+
+	dispatch_to_partitions(cli, all, &api, &limit, CLUSTER_REQUEST_MS);
 }
 
 int64_t dispatch_get_offset(const struct partition_task *t)

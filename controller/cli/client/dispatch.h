@@ -3,23 +3,28 @@
  * A broker that is down is not waited for unless the caller says so: commands are needed most
  * during an outage.  Results are in cli->mem. */
 #pragma once
-#include "controller/cli/client/cluster.h"
+#include "controller/cli/client/coordinator_lookup.h"
 #include "controller/cli/client/requests.h"
 
 /* Names the broker on stderr, once per command, for output that shows its values as unknown. */
 void dispatch_warn_silent(struct cli *, int32_t broker);
 
-struct coordinator {
-	enum coordinator_kind kind;
-	const char *key;
-	int32_t id; /* the broker; updated when the coordinator moves */
-};
 /* Returns an exit code. */
 must_check int dispatch_find_coordinator(struct cli *, enum coordinator_kind, const char *key,
 					 struct coordinator **);
-/* Sends a request about c->key.  The last response may still hold a coordinator error. */
+/* Sends a request about c->key, and updates c->id if the coordinator has moved.  The last response
+ * may still hold a coordinator error. */
 must_check enum err dispatch_to_coordinator(struct cli *, struct coordinator *c, struct kafka_call,
 					    int64_t timeout_ms);
+struct coordinator_request {
+	struct coordinator *to;
+	struct kafka_call call; /* a missing `out` is allocated */
+	enum err err;
+};
+/* The same for many requests, which share their round trips and retries. */
+void dispatch_to_each_coordinator(struct cli *, struct coordinator_request *, int n,
+				  int64_t timeout_ms);
+bool dispatch_is_coordinator_moving(int error);
 /* Sends a listing request to the brokers in service, and waits briefly for loading coordinators.
  * A response with an error code fails its part with ERR_INVALID. */
 struct cluster_parts dispatch_to_coordinators(struct cli *, struct kafka_call, int64_t timeout_ms);
@@ -58,6 +63,9 @@ void dispatch_to_partitions(struct cli *, struct partition_tasks *, const struct
 /* A task's `arg` points to a read_limit. */
 void dispatch_list_offsets(struct cli *, struct partition_tasks *, enum read_limit,
 			   int64_t timeout_ms);
-/* After dispatch_list_offsets; -1: an error, or no such record. */
+/* For positions that are times, which may each need a download from the object store.  Each task
+ * has its own request and timeout, so a partition may occur repeatedly. */
+void dispatch_find_times(struct cli *, struct partition_tasks *);
+/* After one of these two; -1: an error, or no such record. */
 int64_t dispatch_get_offset(const struct partition_task *);
 void dispatch_describe_producers(struct cli *, struct partition_tasks *);

@@ -49,6 +49,7 @@ static enum err send_frame(struct kafka *k, int key, int version, struct buf *fr
 	if (!frame)
 		return ERR_LIMIT;
 	explain(k, key, version, "->", frame->len);
+	k->last_request_bytes = frame->len;
 	e = sock_send(k->fd, k->tls, frame->at, frame->len, kafka_extend_deadline(k, deadline_ms),
 		      &k->extension);
 	buf_put(frame);

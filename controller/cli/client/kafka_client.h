@@ -21,6 +21,7 @@ struct kafka {
 	int64_t allowance_ms; /* for a slow name server or network; 0 on fast ones */
 	struct sock_extension extension;
 	int32_t correlation_id, answered_id; /* of the last one sent, and received */
+	size_t last_request_bytes;
 	const char *refusal; /* why it did not let us in, in cli->mem */
 	struct setup_session session;
 	struct kafka_response *unread; /* responses that a setup had to read ahead, oldest first */

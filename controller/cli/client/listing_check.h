@@ -4,7 +4,7 @@
  * them.  So each partition needs a broker that responded, and that by its own metadata was the
  * leader before and after the listing.  If ACLs hide that topic, every broker must respond. */
 #pragma once
-#include "controller/cli/client/cluster.h"
+#include "controller/cli/client/coordinator_lookup.h"
 
 struct listing_check {
 	struct cli *cli;

@@ -104,6 +104,19 @@ struct kafka_call requests_build_offset_fetch(struct arena *mem, struct str grou
 	return requests_make_call(API_OFFSET_FETCH, OFFSET_FETCH_VERSION, in, out);
 }
 
+struct kafka_call requests_build_share_offsets(struct arena *mem, struct str group,
+					       struct describe_share_group_offsets_response *out)
+{
+	struct describe_share_group_offsets_request *in =
+		schema_new(&describe_share_group_offsets_request_schema, mem, 1);
+
+	in->groups = schema_new(&describe_share_group_offsets_request_group_schema, mem, 1);
+	in->n_groups = 1;
+	in->groups->group_id = group;
+	in->groups->n_topics = -1;
+	return requests_make_call(API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, in, out);
+}
+
 struct kafka_call requests_build_describe_configs(struct arena *mem, int resource_type,
 						  const struct str *names, int n, bool with_details,
 						  struct describe_configs_response *out)

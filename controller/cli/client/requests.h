@@ -9,6 +9,7 @@
 #include "kafka/apis.h"
 #include "kafka/describe_configs.h"
 #include "kafka/describe_log_dirs.h"
+#include "kafka/describe_share_group_offsets.h"
 #include "kafka/fetch.h"
 #include "kafka/list_offsets.h"
 #include "kafka/metadata.h"
@@ -53,6 +54,9 @@ struct kafka_call requests_build_fetch(struct arena *, const struct partition_qu
 /* Requests all offsets of a group.  They arrive in `topics`, and an error in `error_code`. */
 struct kafka_call requests_build_offset_fetch(struct arena *, struct str group,
 					      struct offset_fetch_response *);
+/* Requests all start offsets of a share group. */
+struct kafka_call requests_build_share_offsets(struct arena *, struct str group,
+					       struct describe_share_group_offsets_response *);
 
 /* Requests all configs of `n` resources of one type; `with_details` adds their synonyms and
  * documentation. */

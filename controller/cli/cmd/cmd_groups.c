@@ -3,6 +3,7 @@
 #include "common/meta/health/findings.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
+#include "controller/cli/model/groups/group_delete.h"
 #include "controller/cli/model/groups/group_lag.h"
 #include "controller/cli/model/groups/groups.h"
 #include "controller/cli/base/out.h"
@@ -167,6 +168,7 @@ static int cmd_groups_delete(struct cli *cli)
 						     { "RESULT", "result", OUT_LEFT },
 						     { "ERROR", "error", OUT_LEFT } };
 	int code, failed = 0, missing = 0;
+	const int *errors = NULL;
 	struct view v;
 	struct out o;
 
@@ -174,11 +176,11 @@ static int cmd_groups_delete(struct cli *cli)
 		return code;
 	for (int i = 0; !code && i < cli->n_args; i++)
 		code = confirm(cli, "delete, with all offsets, the group", cli->args[i], NULL);
+	code = code ? code : group_delete_all(cli, cli->args, cli->n_args, &errors);
 	out_begin(&o, cli, "GroupChangeList", columns, ARRAY_LEN(columns));
 	for (int i = 0; !code && i < cli->n_args; i++) {
-		int error = 0;
-		if ((code = group_delete(cli, cli->args[i], &error)))
-			break;
+		int error = errors[i];
+
 		failed += error != 0;
 		missing += error == KERR_GROUP_ID_NOT_FOUND;
 		out_z(&o, cli->args[i]);

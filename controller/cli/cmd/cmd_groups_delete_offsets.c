@@ -128,7 +128,7 @@ static int delete_offsets(struct cli *cli, const struct view *v)
 		return print_plan(cli, &plan, "would be deleted");
 	}
 	if ((code = confirm(cli, "delete committed offsets of group", g.id, NULL)) ||
-	    (code = recheck_offsets(cli, v, &g, &plan)) ||
+	    (code = recheck_offsets(cli, v, &g, &plan, 1)) ||
 	    (code = offset_delete_planned(cli, &g, &plan, &error)))
 		return code;
 	if (error)

@@ -69,7 +69,7 @@ static int fill(struct cli *cli, const struct view *v, const struct offset_aim *
 	for (int i = 1; i < cli->n_args; i++)
 		if ((code = offset_plan_add_named(cli, v, g, cli->args[i], plan)))
 			return code;
-	offset_plan_resolve(cli, v, g, aim, plan);
+	offset_plan_resolve(cli, v, aim, g, plan, 1);
 	return CLI_OK;
 }
 
@@ -103,8 +103,8 @@ static int reset(struct cli *cli, const struct view *v, const struct offset_aim 
 	if (is_dry)
 		return offset_plan_print(cli, &plan, "would be set");
 	if ((code = confirm(cli, "reset the offsets of group", g.id, NULL)) ||
-	    (code = recheck_offsets(cli, v, &g, &plan)) ||
-	    (code = offset_plan_commit(cli, &g, &plan)) ||
+	    (code = recheck_offsets(cli, v, &g, &plan, 1)) ||
+	    (code = offset_plan_commit(cli, &g, &plan, 1)) ||
 	    (code = offset_undo_remove(cli, &g, &plan)))
 		return code;
 	return offset_plan_print(cli, &plan, "set");

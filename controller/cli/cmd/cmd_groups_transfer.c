@@ -1,4 +1,5 @@
 /* cmd_groups_transfer.c - weir groups export and import: committed offsets to and from a file. */
+#include "common/base/map.h"
 #include "common/base/text.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
@@ -70,14 +71,15 @@ static bool is_a_name(struct str id)
 	return id.n > 0 && !memchr(id.at, 0, id.n) && str_is_utf8(id);
 }
 
-static int export_all(struct cli *cli, const struct view *v, const struct group_listing *all,
-		      struct out *o, int *n_left_out)
+/* Returns the listed groups that a file can hold. */
+static const char **choose_exported(struct cli *cli, const struct group_listing *all, int *n,
+				    int *n_left_out)
 {
-	int code = CLI_OK;
+	const char **ids = arena_must(&cli->mem, sizeof(*ids) * ((size_t)all->n + 1));
 
-	for (int i = 0; !code && i < all->n; i++) {
+	*n = 0;
+	for (int i = 0; i < all->n; i++) {
 		struct str id = all->v[i].said.group_id;
-		struct group_look g;
 
 		/* The import of an older weir would create a consumer group under its name. */
 		if (str_eq(all->v[i].said.group_type, STR("share"))) {
@@ -86,8 +88,7 @@ static int export_all(struct cli *cli, const struct view *v, const struct group_
 			continue;
 		}
 		if (is_a_name(id)) {
-			code = group_load_offsets(cli, v, cli_z(cli, id), true, &g);
-			code = code ? code : export_group(cli, &g, o);
+			ids[(*n)++] = cli_z(cli, id);
 			continue;
 		}
 		++*n_left_out;
@@ -96,19 +97,40 @@ static int export_all(struct cli *cli, const struct view *v, const struct group_
 			"has a zero byte or is not UTF-8\n",
 			text_of_user_str(cli, id));
 	}
+	return ids;
+}
+
+static int export_groups(struct cli *cli, const struct view *v, const char *const *ids, int n)
+{
+	const struct group_look *groups = group_load_all(cli, v, ids, n, GROUP_OFFSETS);
+	bool has_types = cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL;
+	bool are_named = cli->n_args > 0;
+	int code = CLI_OK;
+	struct out o;
+
+	for (int i = 0; !code && i < n; i++) {
+		code = group_check_loaded(cli, &groups[i], !are_named);
+		has_types |= are_named && groups[i].is_share;
+	}
+	/* Scripts read the CSV of consumer groups by position, so it gets no further column. */
+	out_begin(&o, cli, "GroupOffsetList", export_columns,
+		  (int)ARRAY_LEN(export_columns) - !has_types);
+	for (int i = 0; !code && i < n; i++)
+		code = export_group(cli, &groups[i], &o);
+	if (code)
+		out_drop(&o);
+	else
+		out_end(&o);
 	return code;
 }
 
-/* A file is what this is for: without another wish it is CSV, on a terminal, too. */
+/* The output is meant for a file, so the default is CSV on a terminal too. */
 int cmd_groups_export(struct cli *cli)
 {
-	struct group_look *named =
-		arena_must(&cli->mem, (size_t)(cli->n_args + 1) * sizeof(*named));
-	bool has_types = cli->format == FORMAT_JSON || cli->format == FORMAT_JSONL;
+	const char *const *ids = cli->args;
 	struct group_listing all = { 0 };
+	int code, n = cli->n_args, n_left_out = 0;
 	struct view v;
-	struct out o;
-	int code, n_left_out = 0;
 
 	if (!cli_flag(cli, "output"))
 		cli->format = FORMAT_CSV;
@@ -119,81 +141,76 @@ int cmd_groups_export(struct cli *cli)
 	if (all.missing)
 		code = cli_fail(cli, CLI_UNREACHABLE, "%s: groups could be missing from the file",
 				all.missing);
-	for (int i = 0; !code && i < cli->n_args; i++) {
-		code = group_load_offsets(cli, &v, cli->args[i], false, &named[i]);
-		has_types |= named[i].is_share;
-	}
-	/* Scripts read the CSV of consumer groups by position, so it gets no further column. */
-	out_begin(&o, cli, "GroupOffsetList", export_columns,
-		  (int)ARRAY_LEN(export_columns) - !has_types);
-	for (int i = 0; !code && i < cli->n_args; i++)
-		code = export_group(cli, &named[i], &o);
-	if (!code)
-		code = export_all(cli, &v, &all, &o, &n_left_out);
-	if (code)
-		out_drop(&o);
-	else
-		out_end(&o);
+	else if (cli->n_args == 0)
+		ids = choose_exported(cli, &all, &n, &n_left_out);
+	code = code ? code : export_groups(cli, &v, ids, n);
 	view_fini(&v);
 	return code || n_left_out == 0 ? code : CLI_PARTLY;
 }
 
 /* ---- import ---------------------------------------------------------------------------------- */
 
-struct import {
-	const struct offset_line *first; /* of its lines */
-	struct group_look group;
-	struct offset_plan plan;
-};
-struct imports {
-	struct import *v;
+struct imports { /* each array has an element for each group */
+	const char **ids;
+	struct offset_file *lines;
+	struct group_look *groups;
+	struct offset_plan *plans;
 	int n;
 };
 
-static bool is_known(const struct imports *all, struct str group)
+static void add_line(struct cli *cli, struct imports *all, struct strmap *by_id, struct str group,
+		     const struct offset_line *line)
 {
-	for (int i = 0; i < all->n; i++)
-		if (str_eq(str_of(all->v[i].group.id), group))
-			return true;
-	return false;
+	struct offset_file *f = strmap_find(by_id, group);
+
+	if (!f) {
+		f = &all->lines[all->n];
+		all->ids[all->n++] = cli_z(cli, group);
+		strmap_put(by_id, group, f);
+	}
+	f->v = cli_grow_array(cli, f->v, f->n, sizeof(*f->v));
+	f->v[f->n++] = *line;
 }
 
 /* The groups that the file names; --group takes one of them, or names what the file does not. */
-static int find_groups(struct cli *cli, const struct offset_file *f, struct imports *all)
+static int split_by_group(struct cli *cli, const struct offset_file *f, struct imports *all)
 {
 	const char *only = cli_flag(cli, "group");
-	bool is_there = false;
+	struct strmap by_id;
 
-	all->v = arena_must(&cli->mem, sizeof(*all->v) * (size_t)(f->n + 1));
-	for (int i = 0; i < f->n; i++) {
-		struct str group = f->v[i].group;
-
-		if (group.n == 0 && !only)
+	for (int i = 0; i < f->n; i++)
+		if (f->v[i].group.n == 0 && !only)
 			return cli_fail(cli, CLI_USAGE,
 					"%s, line %d: the line names no group: add --group NAME",
 					cli->args[0], f->v[i].line);
-		group = group.n == 0 ? str_of(only) : group;
-		is_there |= only && str_eq(group, str_of(only));
-		if ((!only || str_eq(group, str_of(only))) && !is_known(all, group))
-			all->v[all->n++] =
-				(struct import){ &f->v[i], .group.id = cli_z(cli, group) };
+	all->ids = arena_must(&cli->mem, sizeof(*all->ids) * (size_t)(f->n + 1));
+	all->lines = arena_must(&cli->mem, sizeof(*all->lines) * (size_t)(f->n + 1));
+	strmap_init(&by_id, 1);
+	for (int i = 0; i < f->n; i++) {
+		struct str group = f->v[i].group.n == 0 ? str_of(only) : f->v[i].group;
+
+		if (!only || str_eq(group, str_of(only)))
+			add_line(cli, all, &by_id, group, &f->v[i]);
 	}
-	if (is_there)
+	strmap_fini(&by_id);
+	if (only && all->n == 0)
+		return cli_fail(cli, CLI_MISSING, "%s has no offsets for group %s", cli->args[0],
+				only);
+	if (only)
 		offset_file_note_others(cli, f, only);
-	return !only || is_there ? CLI_OK
-				 : cli_fail(cli, CLI_MISSING, "%s has no offsets for group %s",
-					    cli->args[0], only);
+	return CLI_OK;
 }
 
 /* Lines that begin with # belong to a group of that name if it exists or --group names it. */
-static bool is_commented_out(struct cli *cli, const struct import *one)
+static bool is_commented_out(struct cli *cli, const struct group_look *g,
+			     const struct offset_line *first)
 {
-	if (!one->first->may_be_comment || cli_flag(cli, "group") || !group_is_new(&one->group))
+	if (!first->may_be_comment || cli_flag(cli, "group") || !group_is_new(g))
 		return false;
 	fprintf(stderr,
 		"warning: %s, line %d: skipped as a comment, because there is no group %s; quote "
 		"the name to import its offsets\n",
-		cli->args[0], one->first->line, text_of_user_str(cli, one->first->group));
+		cli->args[0], first->line, text_of_user_str(cli, first->group));
 	return true;
 }
 
@@ -206,29 +223,35 @@ static void choose_group_type(struct cli *cli, const struct offset_file *f, stru
 		g->is_share ? "share group" : "consumer group, unless you add --share");
 }
 
-static int prepare(struct cli *cli, const struct view *v, const struct offset_file *f,
-		   struct imports *all)
+/* Drops the groups that are comments, after which `ids` and `lines` no longer match. */
+static int prepare(struct cli *cli, const struct view *v, struct imports *all)
 {
-	int code = find_groups(cli, f, all), n = 0;
+	int n = 0, code;
 
-	for (int i = 0; !code && i < all->n; i++) {
-		struct import *one = &all->v[n];
+	all->groups = group_load_all(cli, v, all->ids, all->n, GROUP_OFFSETS);
+	all->plans = arena_must(&cli->mem, sizeof(*all->plans) * (size_t)(all->n + 1));
+	for (int i = 0; i < all->n; i++) {
+		const struct offset_file *lines = &all->lines[i];
+		struct group_look *g = &all->groups[n];
 
-		*one = all->v[i];
-		code = group_load_offsets(cli, v, one->group.id, true, &one->group);
-		if (code || is_commented_out(cli, one))
+		*g = all->groups[i];
+		if ((code = group_check_loaded(cli, g, true)))
+			return code;
+		if (is_commented_out(cli, g, lines->v))
 			continue;
-		n++;
-		if (group_is_new(&one->group))
-			choose_group_type(cli, f, &one->group);
-		code = offset_plan_of_file(cli, v, &one->group, cli->args[0], f, &one->plan);
-		if (!code)
-			code = offset_plan_may(cli, &one->group);
+		if (group_is_new(g))
+			choose_group_type(cli, lines, g);
+		if ((code = offset_plan_add_lines(cli, v, g, cli->args[0], lines,
+						  &all->plans[n++])) ||
+		    (code = offset_plan_may(cli, g)))
+			return code;
 	}
 	all->n = n;
-	if (!code && n == 0)
+	if (n == 0)
 		return cli_fail(cli, CLI_USAGE, "%s: the file has no offsets", cli->args[0]);
-	return code;
+	offset_plan_resolve(cli, v, &(struct offset_aim){ .where = TO_LISTED }, all->groups,
+			    all->plans, n);
+	return CLI_OK;
 }
 
 static int print(struct cli *cli, const struct imports *all, const char *done)
@@ -240,9 +263,9 @@ static int print(struct cli *cli, const struct imports *all, const char *done)
 
 	out_begin(&o, cli, "OffsetImportList", columns, ARRAY_LEN(columns));
 	for (int i = 0; i < all->n; i++)
-		for (int s = 0; s < all->v[i].plan.n; s++, n++) {
-			out_z(&o, all->v[i].group.id);
-			failed += !offset_step_cells(&o, &all->v[i].plan.v[s], done);
+		for (int s = 0; s < all->plans[i].n; s++, n++) {
+			out_z(&o, all->groups[i].id);
+			failed += !offset_step_cells(&o, &all->plans[i].v[s], done);
 		}
 	out_end(&o);
 	return offset_plan_code(n, failed);
@@ -256,25 +279,7 @@ static int confirm_import(struct cli *cli, const struct imports *all)
 					   "set the offsets of %d groups, beginning with", all->n)
 				      .at;
 
-	return confirm(cli, what, all->v[0].group.id, NULL);
-}
-
-static int recheck_import(struct cli *cli, const struct view *shown, const struct imports *all)
-{
-	const char **topics;
-	int n = 0, code;
-
-	for (int i = 0; i < all->n; i++)
-		n += all->v[i].plan.n;
-	topics = arena_must(&cli->mem, (size_t)n * sizeof(*topics) + 1);
-	n = 0;
-	for (int i = 0; i < all->n; i++)
-		for (int k = 0; k < all->v[i].plan.n; k++)
-			topics[n++] = cli_z(cli, all->v[i].plan.v[k].at.topic->name);
-	code = recheck_topics(cli, METADATA_BASIC, shown, topics, n);
-	for (int i = 0; !code && i < all->n; i++)
-		code = recheck_commits(cli, shown, &all->v[i].group, &all->v[i].plan);
-	return code;
+	return confirm(cli, what, all->groups[0].id, NULL);
 }
 
 int cmd_groups_import(struct cli *cli)
@@ -286,15 +291,14 @@ int cmd_groups_import(struct cli *cli)
 
 	if (code || (code = view_load(cli, &v)))
 		return code;
-	code = prepare(cli, &v, &file, &all);
+	code = split_by_group(cli, &file, &all);
+	code = code ? code : prepare(cli, &v, &all);
 	if (!code && cli_switch(cli, "dry-run")) {
 		code = print(cli, &all, "would be set");
 	} else if (!code && !(code = confirm_import(cli, &all))) {
-		code = recheck_import(cli, &v, &all);
-		for (int i = 0; !code && i < all.n; i++)
-			code = offset_plan_commit(cli, &all.v[i].group, &all.v[i].plan);
-		if (!code)
-			code = print(cli, &all, "set");
+		code = recheck_offsets(cli, &v, all.groups, all.plans, all.n);
+		code = code ? code : offset_plan_commit(cli, all.groups, all.plans, all.n);
+		code = code ? code : print(cli, &all, "set");
 	}
 	view_fini(&v);
 	return code;

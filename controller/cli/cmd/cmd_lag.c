@@ -1,7 +1,7 @@
 /* cmd_lag.c - weir groups lag: one line for each group.
  *
  * One request to each broker covers all groups that it coordinates.  If a broker does not support
- * that request, its groups are described one by one. */
+ * that request, its groups are loaded with Kafka's requests. */
 #include "common/base/map.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/model/groups/group_lag.h"
@@ -66,19 +66,22 @@ static void add_looked(struct cli *cli, struct lines *l, const struct group_look
 	add(cli, l, &line);
 }
 
-/* Of groups that were listed one may have ended meanwhile. */
-static int look(struct cli *cli, const struct view *v, const char *id, bool is_named,
-		struct lines *l)
+/* A group that was listed, and not named, may have ended meanwhile. */
+static int add_loaded(struct cli *cli, const struct view *v, const char *const *ids, int n,
+		      bool are_named, struct lines *l)
 {
-	struct group_look g;
-	int code = group_look(cli, v, id, !is_named, &g);
+	const struct group_look *groups = group_load_all(cli, v, ids, n, GROUP_LAG);
 
-	if (code)
-		return code;
-	if (g.lag)
-		add_told(cli, l, g.lag);
-	else if (is_named || !str_eq(g.said->group_state, STR("Dead")))
-		add_looked(cli, l, &g);
+	for (const struct group_look *g = groups; g < groups + n; g++) {
+		int code = group_check_loaded(cli, g, !are_named);
+
+		if (code)
+			return code;
+		if (g->lag)
+			add_told(cli, l, g->lag);
+		else if (are_named || !str_eq(g->said->group_state, STR("Dead")))
+			add_looked(cli, l, g);
+	}
 	return CLI_OK;
 }
 
@@ -89,8 +92,9 @@ static int add_broker_groups(struct cli *cli, const struct view *v,
 	const struct group_lag_ask ask = { .patience_ms = GROUP_ASK_MS };
 	const Weir__GroupLags *all = group_lag_ask(cli, broker, &ask);
 	bool is_whole = all && !all->is_cut;
+	const char **omitted = arena_must(&cli->mem, sizeof(*omitted) * ((size_t)listing->n + 1));
 	struct strmap reported;
-	int code = CLI_OK;
+	int n_omitted = 0;
 
 	strmap_init(&reported, 1);
 	for (size_t i = 0; is_whole && i < all->n_groups; i++) {
@@ -98,7 +102,7 @@ static int add_broker_groups(struct cli *cli, const struct view *v,
 
 		strmap_put(&reported, (struct str){ (const char *)g->group.data, g->group.len }, g);
 	}
-	for (int i = 0; !code && i < listing->n; i++) {
+	for (int i = 0; i < listing->n; i++) {
 		struct str id = listing->v[i].said.group_id;
 		const Weir__GroupLag *g;
 
@@ -107,10 +111,10 @@ static int add_broker_groups(struct cli *cli, const struct view *v,
 		if ((g = strmap_find(&reported, id)))
 			add_told(cli, l, g);
 		else if (!is_whole || !all->is_filtered)
-			code = look(cli, v, cli_z(cli, id), false, l);
+			omitted[n_omitted++] = cli_z(cli, id);
 	}
 	strmap_fini(&reported);
-	return code;
+	return add_loaded(cli, v, omitted, n_omitted, false, l);
 }
 
 static int by_name(const void *a, const void *b)
@@ -183,8 +187,8 @@ int cmd_groups_lag(struct cli *cli)
 	for (int i = 0; i < listing.parts.n && !code; i++)
 		if (!listing.parts.v[i].err)
 			code = add_broker_groups(cli, &v, &listing, listing.parts.v[i].broker, &l);
-	for (int i = 0; i < cli->n_args && !code; i++)
-		code = look(cli, &v, cli->args[i], true, &l);
+	if (cli->n_args > 0)
+		code = add_loaded(cli, &v, cli->args, cli->n_args, true, &l);
 	if (cli->n_args == 0 && l.n > 0)
 		qsort(l.v, (size_t)l.n, sizeof(*l.v), by_name);
 	if (!code)

@@ -3,6 +3,7 @@
  *
  * Each broker is asked as a debugging consumer for the begin and end of its own replicas, and as a
  * consumer for what it leads. */
+#include "common/base/map.h"
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/model/offsets.h"
@@ -55,7 +56,7 @@ static void check_lookup(struct cli *cli, const struct partition_task *t)
 			kerr_name(t->error));
 }
 
-static void topic_rows(struct listing *l, struct offsets all)
+static void add_rows(struct listing *l, struct offsets all)
 {
 	const struct partition_task *starts, *stable, *at_time = NULL;
 
@@ -71,6 +72,32 @@ static void topic_rows(struct listing *l, struct offsets all)
 			check_lookup(l->cli, &at_time[i]);
 		starts += image_partition(all.v[i].topic, all.v[i].number)->replicas.n;
 	}
+}
+
+/* The arguments share their requests, except that one request cannot name a partition twice. */
+static void add_selections(struct listing *l, const struct offsets *selections, int n)
+{
+	struct offsets batch = { 0 };
+	struct map seen;
+
+	map_init(&seen, 1);
+	for (int i = 0; i < n; i++)
+		for (int k = 0; k < selections[i].n; k++) {
+			const struct partition_offsets *p = &selections[i].v[k];
+			uint64_t key = (uintptr_t)image_partition(p->topic, p->number);
+
+			if (map_find(&seen, key)) {
+				add_rows(l, batch);
+				batch = (struct offsets){ 0 };
+				map_fini(&seen);
+				map_init(&seen, 1);
+			}
+			map_put(&seen, key, l);
+			batch.v = cli_grow_array(l->cli, batch.v, batch.n, sizeof(*batch.v));
+			batch.v[batch.n++] = *p;
+		}
+	map_fini(&seen);
+	add_rows(l, batch);
 }
 
 int cmd_partitions_offsets(struct cli *cli)
@@ -102,8 +129,7 @@ int cmd_partitions_offsets(struct cli *cli)
 	if (!code) {
 		out_begin(&l.out, cli, time ? "PartitionOffsetsAtList" : "PartitionOffsetsList",
 			  columns, (int)ARRAY_LEN(columns) - !time);
-		for (int i = 0; i < cli->n_args; i++)
-			topic_rows(&l, w[i]);
+		add_selections(&l, w, cli->n_args);
 		out_end(&l.out);
 	}
 	view_fini(&v);

@@ -216,23 +216,25 @@ static void print_state(struct cli *cli, const struct group_look *g)
 int compat_groups_describe(struct cli *cli, const struct view *v, const struct compat_ids *ids)
 {
 	static const char *const what[] = { "members", "offsets", "state" };
+	const struct group_look *groups;
 
 	if (compat_count(cli, what, ARRAY_LEN(what)) > 1)
 		return compat_usage(cli, "Option [describe] takes at most one of these options: "
 					 "[members], [offsets], [state]");
+	groups = group_load_all(cli, v, ids->v, ids->n, GROUP_LAG);
 	for (int i = 0; i < ids->n; i++) {
-		struct group_look g;
+		const struct group_look *g = &groups[i];
 
-		if (compat_group_load(cli, v, ids->v[i], &g))
+		if (compat_group_check(cli, g))
 			return CLI_FAILED;
-		if (!tell_state(cli, &g))
+		if (!tell_state(cli, g))
 			continue;
 		if (cli_switch(cli, "members"))
-			print_members(cli, &g);
+			print_members(cli, g);
 		else if (cli_switch(cli, "state"))
-			print_state(cli, &g);
-		else if (g.n > 0)
-			print_offsets(cli, &g);
+			print_state(cli, g);
+		else if (g->n > 0)
+			print_offsets(cli, g);
 	}
 	return CLI_OK;
 }

@@ -1,8 +1,7 @@
 /* compat_groups.c - kafka-consumer-groups: option handling and the lists. */
 #include "controller/cli/compat/compat_groups.h"
 #include "common/wire/kerr.h"
-#include "controller/cli/client/dispatch.h"
-#include "kafka/delete_groups.h"
+#include "controller/cli/model/groups/group_delete.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -77,14 +76,15 @@ const char *compat_group_exception(struct cli *cli, int code)
 		.at;
 }
 
-int compat_group_load(struct cli *cli, const struct view *v, const char *id, struct group_look *g)
+int compat_group_check(struct cli *cli, const struct group_look *g)
 {
-	int code = group_look(cli, v, id, true, g);
+	int code = group_check_loaded(cli, g, true);
 
 	if (code || !g->is_share)
 		return code;
 	return cli_fail(cli, CLI_FAILED,
-			"group %s is a share group: use weir groups or kafka-share-groups.sh", id);
+			"group %s is a share group: use weir groups or kafka-share-groups.sh",
+			g->id);
 }
 
 int compat_width(int width, struct str text)
@@ -244,35 +244,38 @@ int compat_group_list(struct cli *cli)
 
 /* ---- deleting -------------------------------------------------------------------------------- */
 
-static const char *quoted(struct cli *cli, const char *so_far, const char *id)
+static void print_deleted(const struct compat_ids *ids, const int *errors)
 {
-	return arena_printf(&cli->mem, "%s%s'%s'", so_far, *so_far ? ", " : "", id).at;
+	for (int i = 0, n = 0; i < ids->n; i++)
+		if (!errors[i])
+			printf("%s'%s'", n++ ? ", " : "", ids->v[i]);
 }
 
 static int delete_all(struct cli *cli, const struct compat_ids *ids)
 {
-	const char *gone = "", *failed = "";
+	const int *errors;
+	int n_failed = 0;
 
-	for (int i = 0; i < ids->n; i++) {
-		int error, code = group_delete(cli, ids->v[i], &error);
-
-		if (code)
-			return CLI_FAILED;
-		if (!error)
-			gone = quoted(cli, gone, ids->v[i]);
-		else
-			failed = arena_printf(&cli->mem,
-					      "%s* Group '%s' could not be deleted due to: %s\n",
-					      failed, ids->v[i], compat_group_exception(cli, error))
-					 .at;
-	}
-	if (!*failed) {
-		printf("Deletion of requested consumer groups (%s) was successful.\n", gone);
+	if (group_delete_all(cli, ids->v, ids->n, &errors))
+		return CLI_FAILED;
+	for (int i = 0; i < ids->n; i++)
+		n_failed += errors[i] != KERR_NONE;
+	if (n_failed == 0) {
+		printf("Deletion of requested consumer groups (");
+		print_deleted(ids, errors);
+		puts(") was successful.");
 		return CLI_OK;
 	}
-	printf("\nError: Deletion of some consumer groups failed:\n%s", failed);
-	if (*gone)
-		printf("\nThese consumer groups were deleted successfully: %s\n", gone);
+	puts("\nError: Deletion of some consumer groups failed:");
+	for (int i = 0; i < ids->n; i++)
+		if (errors[i])
+			printf("* Group '%s' could not be deleted due to: %s\n", ids->v[i],
+			       compat_group_exception(cli, errors[i]));
+	if (n_failed < ids->n) {
+		printf("\nThese consumer groups were deleted successfully: ");
+		print_deleted(ids, errors);
+		putchar('\n');
+	}
 	return CLI_OK;
 }
 

@@ -14,9 +14,8 @@ int compat_group_error(const char *fmt, ...) printf_like(1, 2);
 /* What Kafka's clients say of the code, and with the name of its exception in front. */
 const char *compat_group_text(int code);
 const char *compat_group_exception(struct cli *, int code);
-/* group_look for a group that may be new.  It fails for a share group. */
-must_check int compat_group_load(struct cli *, const struct view *, const char *id,
-				 struct group_look *);
+/* group_check_loaded for a group that may be new.  It fails for a share group. */
+must_check int compat_group_check(struct cli *, const struct group_look *);
 /* At least 15, as wide as any of the texts. */
 int compat_width(int width, struct str text);
 

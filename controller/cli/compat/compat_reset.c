@@ -149,14 +149,15 @@ static void warn_of_ends(const struct offset_aim *aim, const struct offset_plan 
 			       p->v[i].at.topic->name.at);
 }
 
-/* CLI_OK: the plan is made and, where that was asked for, carried out; CLI_PARTLY: this group
- * cannot be moved; CLI_MISSING: there is no such topic. */
-static int reset(struct cli *cli, const struct view *v, const struct offset_aim *aim,
-		 const struct offset_file *file, struct group_look *g, struct offset_plan *p)
+/* CLI_PARTLY: this group cannot be moved; CLI_MISSING: there is no such topic. */
+static int begin_plan(struct cli *cli, const struct view *v, const struct offset_file *file,
+		      const struct group_look *g, struct offset_plan *p)
 {
-	const char *path = cli_flag(cli, "from-file"), *state = cli_z(cli, g->said->group_state);
-	int code = CLI_OK;
+	const char *path = cli_flag(cli, "from-file"), *state;
 
+	if (compat_group_check(cli, g))
+		return CLI_FAILED;
+	state = cli_z(cli, g->said->group_state);
 	if (strcmp(state, "Empty") != 0 && strcmp(state, "Dead") != 0) {
 		compat_group_error(
 			"Assignments can only be reset if the group '%s' is inactive, but the "
@@ -164,48 +165,71 @@ static int reset(struct cli *cli, const struct view *v, const struct offset_aim 
 			g->id, state);
 		return CLI_PARTLY;
 	}
-	if (path ? offset_plan_of_file(cli, v, g, path, file, p) != CLI_OK
+	if (path ? offset_plan_add_lines(cli, v, g, path, file, p) != CLI_OK
 		 : !choose(cli, v, g, p)) {
 		compat_group_error(COMPAT_GROUP_FAILED "%s",
 				   compat_group_text(KERR_UNKNOWN_TOPIC_OR_PARTITION));
 		return CLI_MISSING;
 	}
-	if (!path) {
-		offset_plan_resolve(cli, v, g, aim, p);
-		warn_of_ends(aim, p);
-	}
-	if (cli_switch(cli, "execute") && offset_plan_commit(cli, g, p))
-		return CLI_FAILED;
-	for (const struct offset_step *s = p->v; s && s < p->v + p->n; s++)
-		if (s->code) /* Kafka's table has no column for it */
-			code = cli_fail(cli, CLI_FAILED,
-					"group %s, %s-%d: the offset was not set: %s", g->id,
-					cli_z(cli, s->at.topic->name), s->at.number,
-					kerr_name(s->code));
+	return CLI_OK;
+}
+
+/* Kafka's table has no column for errors. */
+static int check_steps(struct cli *cli, const struct resets *r)
+{
+	int code = CLI_OK;
+
+	for (int i = 0; i < r->n; i++)
+		for (int k = 0; k < r->plans[i].n; k++) {
+			const struct offset_step *s = &r->plans[i].v[k];
+
+			if (s->code)
+				code = cli_fail(cli, CLI_FAILED,
+						"group %s, %s-%d: the offset was not set: %s",
+						r->groups[i].id, cli_z(cli, s->at.topic->name),
+						s->at.number, kerr_name(s->code));
+		}
 	return code;
 }
 
+static int finish_plans(struct cli *cli, const struct view *v, const struct offset_aim *aim,
+			const struct resets *r)
+{
+	offset_plan_resolve(cli, v, aim, r->groups, r->plans, r->n);
+	for (int i = 0; i < r->n; i++)
+		warn_of_ends(aim, &r->plans[i]);
+	if (cli_switch(cli, "execute") && offset_plan_commit(cli, r->groups, r->plans, r->n))
+		return CLI_FAILED;
+	return check_steps(cli, r);
+}
+
+/* The groups before one that fails are still reset. */
 int compat_groups_reset(struct cli *cli, const struct view *v, const struct compat_ids *ids)
 {
-	size_t n = (size_t)ids->n + 1;
-	struct resets r = { arena_must(&cli->mem, n * sizeof(*r.groups)),
-			    arena_must(&cli->mem, n * sizeof(*r.plans)), 0 };
+	struct resets r = { .plans = arena_must(&cli->mem,
+						((size_t)ids->n + 1) * sizeof(*r.plans)) };
 	struct offset_aim aim = { 0 };
 	struct offset_file file;
 	int code = check(cli, &aim);
 
 	if (code)
 		return code;
-	if (cli_flag(cli, "from-file") && offset_file_read(cli, cli_flag(cli, "from-file"), &file))
-		return CLI_FAILED;
-	for (int i = 0; i < ids->n; i++) {
-		if (compat_group_load(cli, v, ids->v[i], &r.groups[r.n]))
+	if (cli_flag(cli, "from-file")) {
+		aim.where = TO_LISTED;
+		if (offset_file_read(cli, cli_flag(cli, "from-file"), &file))
 			return CLI_FAILED;
-		code = reset(cli, v, &aim, &file, &r.groups[r.n], &r.plans[r.n]);
-		if (code && code != CLI_PARTLY)
-			return code == CLI_MISSING ? CLI_OK : CLI_FAILED;
-		r.n += code == CLI_OK;
 	}
+	r.groups = group_load_all(cli, v, ids->v, ids->n, GROUP_OFFSETS);
+	for (int i = 0; !code && i < ids->n; i++) {
+		r.groups[r.n] = r.groups[i];
+		code = begin_plan(cli, v, &file, &r.groups[r.n], &r.plans[r.n]);
+		r.n += code == CLI_OK;
+		code = code == CLI_PARTLY ? CLI_OK : code;
+	}
+	if (finish_plans(cli, v, &aim, &r))
+		return CLI_FAILED;
+	if (code)
+		return code == CLI_MISSING ? CLI_OK : CLI_FAILED;
 	if (cli_switch(cli, "export"))
 		print_csv(&r);
 	else
@@ -247,9 +271,9 @@ int compat_groups_delete_offsets(struct cli *cli, const struct view *v, const ch
 	struct offset_plan p = { 0 };
 	int error = 0;
 	const char *topic, *unknown = "";
-	struct group_look g;
+	struct group_look g = *group_load_all(cli, v, &group, 1, GROUP_LAG);
 
-	if (compat_group_load(cli, v, group, &g))
+	if (compat_group_check(cli, &g))
 		return CLI_FAILED;
 	for (int i = 0; (topic = cli_flag_at(cli, "topic", i)); i++)
 		if (!add_topic(cli, v, &g, topic, &p))

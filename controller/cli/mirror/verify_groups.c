@@ -3,7 +3,7 @@
 #include "common/base/map.h"
 #include "common/meta/mirror_coverage.h"
 #include "common/wire/kerr.h"
-#include "kafka/describe_share_group_offsets.h"
+#include "controller/cli/client/dispatch.h"
 
 #include <inttypes.h>
 
@@ -35,68 +35,77 @@ static void add_position(struct positions *p, struct str topic, int32_t partitio
 		   arena_printf(&p->cli->mem, "%.*s-%d", (int)topic.n, topic.at, partition), value);
 }
 
-static int read_commits(struct positions *p, int32_t broker, struct str group)
+static int read_commits(struct positions *p, const struct offset_fetch_response *out)
 {
-	struct offset_fetch_response out;
-
-	if (cluster_request(p->cli, broker, requests_build_offset_fetch(&p->cli->mem, group, &out),
-			    CLUSTER_REQUEST_MS))
-		return KERR_NETWORK_EXCEPTION;
-	for (int32_t i = 0; i < out.n_topics; i++)
-		for (int32_t k = 0; k < out.topics[i].n_partitions; k++) {
+	for (int32_t i = 0; i < out->n_topics; i++)
+		for (int32_t k = 0; k < out->topics[i].n_partitions; k++) {
 			const struct offset_fetch_response_partition *in =
-				&out.topics[i].partitions[k];
+				&out->topics[i].partitions[k];
 
-			add_position(p, out.topics[i].name, in->partition_index,
+			add_position(p, out->topics[i].name, in->partition_index,
 				     in->committed_offset, in->error_code);
 		}
-	return out.error_code;
+	return out->error_code;
 }
 
-static int read_share_starts(struct positions *p, int32_t broker, struct str group)
+static int read_share_starts(struct positions *p,
+			     const struct describe_share_group_offsets_response *out)
 {
-	struct describe_share_group_offsets_request_group one = { .group_id = group,
-								  .n_topics = -1 };
-	struct describe_share_group_offsets_request in = { .groups = &one, .n_groups = 1 };
-	struct describe_share_group_offsets_response out;
-
-	if (cluster_request(p->cli, broker,
-			    requests_make_call(API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, &in, &out),
-			    CLUSTER_REQUEST_MS) ||
-	    out.n_groups != 1)
+	if (out->n_groups != 1)
 		return KERR_NETWORK_EXCEPTION;
-	for (int32_t i = 0; i < out.groups->n_topics; i++) {
+	for (int32_t i = 0; i < out->groups->n_topics; i++) {
 		const struct describe_share_group_offsets_response_topic *t =
-			&out.groups->topics[i];
+			&out->groups->topics[i];
 
 		for (int32_t k = 0; k < t->n_partitions; k++)
 			add_position(p, t->topic_name, t->partitions[k].partition_index,
 				     t->partitions[k].start_offset, t->partitions[k].error_code);
 	}
-	return out.groups->error_code;
+	return out->groups->error_code;
+}
+
+/* Returns a request for each group.  That of a group without a coordinator fails. */
+static const struct coordinator_request *fetch_positions(struct cli *cli,
+							 const struct probed_group *groups, int n)
+{
+	struct coordinator_request *v = arena_must(&cli->mem, sizeof(*v) * ((size_t)n + 1));
+	struct coordinator **all = arena_must(&cli->mem, sizeof(*all) * ((size_t)n + 1));
+
+	for (int i = 0; i < n; i++) {
+		const struct list_groups_response_group *g = &groups[i].listed;
+
+		v[i].to = all[i] = coordinator_new(cli, COORDINATOR_OF_GROUP, g->group_id);
+		v[i].call = str_eq(g->protocol_type, STR("share"))
+				    ? requests_build_share_offsets(&cli->mem, g->group_id, NULL)
+				    : requests_build_offset_fetch(&cli->mem, g->group_id, NULL);
+	}
+	coordinator_find_all(cli, all, n);
+	dispatch_to_each_coordinator(cli, v, n, CLUSTER_REQUEST_MS);
+	return v;
+}
+
+static int read_response(struct positions *p, const struct coordinator_request *r)
+{
+	if (r->err)
+		return r->to->error ? r->to->error : KERR_NETWORK_EXCEPTION;
+	return r->call.key == API_OFFSET_FETCH ? read_commits(p, r->call.out)
+					       : read_share_starts(p, r->call.out);
 }
 
 /* False: the group was reported as unknown. */
 static bool read_positions(struct stop_report *report, struct positions *p,
-			   const struct list_groups_response_group *g)
+			   const struct coordinator_request *r)
 {
 	struct cli *cli = p->mirror->cli;
-	struct str message;
-	int32_t broker;
-	int error = cluster_find_coordinator(p->cli, COORDINATOR_OF_GROUP, g->group_id, &broker,
-					     &message);
+	int error = read_response(p, r);
 
-	if (!error)
-		error = str_eq(g->protocol_type, STR("share"))
-				? read_share_starts(p, broker, g->group_id)
-				: read_commits(p, broker, g->group_id);
 	if (!error || error == KERR_GROUP_ID_NOT_FOUND)
 		error = p->error;
 	if (error)
 		stop_report_add_row(
 			report,
 			error == KERR_GROUP_AUTHORIZATION_FAILED ? CLI_DENIED : CLI_UNREACHABLE,
-			g->group_id,
+			r->to->key,
 			arena_printf(&cli->mem, "its positions cannot be read %s: %s",
 				     p->cli == cli ? "here" : "at the source", kerr_name(error))
 				.at);
@@ -127,7 +136,8 @@ static const char *find_missing_position(const struct positions *source,
 
 /* Returns whether positions were compared. */
 static bool verify_group(struct stop_report *report, const struct mirror_state *m,
-			 struct cli *source_cli, const struct list_groups_response_group *g)
+			 struct cli *source_cli, const struct coordinator_request *at_source,
+			 const struct coordinator_request *at_copy)
 {
 	struct positions source = { .mirror = m, .cli = source_cli };
 	struct positions here = { .mirror = m, .cli = m->cli };
@@ -136,11 +146,11 @@ static bool verify_group(struct stop_report *report, const struct mirror_state *
 
 	strmap_init(&source.offsets, 1);
 	strmap_init(&here.offsets, 1);
-	is_read = read_positions(report, &source, g) && source.offsets.n > 0 &&
-		  read_positions(report, &here, g);
+	is_read = read_positions(report, &source, at_source) && source.offsets.n > 0 &&
+		  read_positions(report, &here, at_copy);
 	problem = is_read ? find_missing_position(&source, &here) : NULL;
 	if (problem)
-		stop_report_add_row(report, CLI_UNSAFE, g->group_id, problem);
+		stop_report_add_row(report, CLI_UNSAFE, at_source->to->key, problem);
 	strmap_fini(&source.offsets);
 	strmap_fini(&here.offsets);
 	return is_read;
@@ -153,8 +163,9 @@ void verify_groups(struct stop_report *report, const struct mirror_state *m,
 	char why[WHY_BYTES];
 	struct topic_pattern *wanted =
 		text.n > 0 ? mirror_compile_groups(text, why, sizeof(why)) : NULL;
+	const struct coordinator_request *at_source, *at_copy;
 	struct probed_group *groups;
-	int32_t n_compared = 0;
+	int32_t n_wanted = 0, n_compared = 0;
 	int32_t n;
 
 	stop_report_begin_check(report, "groups");
@@ -162,11 +173,15 @@ void verify_groups(struct stop_report *report, const struct mirror_state *m,
 		stop_report_add_row(report, CLI_UNREACHABLE, STR("the source"), source->problem);
 	for (int32_t i = 0; i < n; i++)
 		if (wanted && topic_pattern_matches(wanted, groups[i].listed.group_id))
-			n_compared += verify_group(report, m, source->cli, &groups[i].listed);
+			groups[n_wanted++] = groups[i];
 		else
 			stop_report_add_row(report, CLI_OK, groups[i].listed.group_id,
 					    "left out by --groups");
 	topic_pattern_free(wanted);
+	at_source = fetch_positions(source->cli, groups, n_wanted);
+	at_copy = fetch_positions(m->cli, groups, n_wanted);
+	for (int32_t i = 0; i < n_wanted; i++)
+		n_compared += verify_group(report, m, source->cli, &at_source[i], &at_copy[i]);
 	stop_report_end_check(
 		report, arena_printf(&m->cli->mem,
 				     "%d of %d have positions in the copies, and none is behind",

@@ -3,6 +3,8 @@
 #include "controller/cli/base/out.h"
 #include "kafka/offset_for_leader_epoch.h"
 
+#include <stdlib.h>
+
 #define EPOCH_VERSION 4
 #define ANSWER_MS 2000 /* a paused broker must not hold up the picture of the others */
 
@@ -95,6 +97,40 @@ void offsets_load(struct cli *cli, const struct view *v, const char *const *name
 	while (view_walk_partition(&w))
 		out->v[out->n++] =
 			(struct partition_offsets){ .topic = w.topic, .number = w.number };
+	offsets_fill(cli, v, out);
+}
+
+void offsets_add_topic(struct cli *cli, struct topic_selection *s, const struct image_topic *t)
+{
+	if (s->n > 0 && s->v[s->n - 1] == t)
+		return;
+	s->v = cli_grow_array(cli, s->v, s->n, sizeof(*s->v));
+	s->v[s->n++] = t;
+}
+
+static int compare_topics(const void *a, const void *b)
+{
+	const struct image_topic *const *x = a, *const *y = b;
+
+	return str_cmp((*x)->name, (*y)->name);
+}
+
+void offsets_load_selection(struct cli *cli, const struct view *v, struct topic_selection *s,
+			    struct offsets *out)
+{
+	*out = (struct offsets){ 0 };
+	if (s->n == 0)
+		return;
+	qsort(s->v, (size_t)s->n, sizeof(*s->v), compare_topics);
+	for (int i = 0; i < s->n; i++) {
+		if (i > 0 && s->v[i] == s->v[i - 1])
+			continue;
+		for (int32_t number = 0; number < s->v[i]->n_partitions; number++) {
+			out->v = cli_grow_array(cli, out->v, out->n, sizeof(*out->v));
+			out->v[out->n++] =
+				(struct partition_offsets){ .topic = s->v[i], .number = number };
+		}
+	}
 	offsets_fill(cli, v, out);
 }
 

@@ -22,6 +22,15 @@ struct offsets {
 /* For the partitions of the named topics (all when none is named); in the walk's order. */
 void offsets_load(struct cli *, const struct view *, const char *const *names, int n_names,
 		  struct offsets *);
+/* Topics in any order, which may repeat. */
+struct topic_selection {
+	const struct image_topic **v;
+	int n;
+};
+void offsets_add_topic(struct cli *, struct topic_selection *, const struct image_topic *);
+/* As offsets_load, but an empty selection loads nothing. */
+void offsets_load_selection(struct cli *, const struct view *, struct topic_selection *,
+			    struct offsets *);
 const struct replica_offsets *offsets_find(const struct offsets *, const struct image_topic *,
 					   int32_t number);
 /* The first offset that a leader of this epoch wrote, or would have written; -1: unknown. */

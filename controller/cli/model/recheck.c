@@ -34,41 +34,48 @@ int recheck_topics(struct cli *cli, enum metadata_need need, const struct view *
 	return code;
 }
 
-int recheck_offsets(struct cli *cli, const struct view *shown, const struct group_look *g,
-		    const struct offset_plan *plan)
+static int compare_commits(struct cli *cli, const struct group_look *shown,
+			   const struct group_look *now, const struct offset_plan *plan)
 {
-	const char **topics = arena_must(&cli->mem, (size_t)plan->n * sizeof(*topics) + 1);
-	int code;
+	int code = group_check_loaded(cli, now, true);
 
-	for (int i = 0; i < plan->n; i++)
-		topics[i] = cli_z(cli, plan->v[i].at.topic->name);
-	code = recheck_topics(cli, METADATA_BASIC, shown, topics, plan->n);
-	return code ? code : recheck_commits(cli, shown, g, plan);
-}
-
-int recheck_commits(struct cli *cli, const struct view *shown, const struct group_look *g,
-		    const struct offset_plan *plan)
-{
-	struct group_look now;
-	int code;
-
-	if (cli_switch(cli, "yes"))
-		return CLI_OK;
-	/* In the same way as before: the lag has a share group's newer start offsets. */
-	code = g->lag ? group_look(cli, shown, g->id, true, &now)
-		      : group_load_offsets(cli, shown, g->id, true, &now);
 	for (int i = 0; !code && i < plan->n; i++) {
 		const struct group_partition *p = &plan->v[i].at;
 
-		if (group_find_committed(g, p->topic, p->number) !=
-		    group_find_committed(&now, p->topic, p->number))
+		if (group_find_committed(shown, p->topic, p->number) !=
+		    group_find_committed(now, p->topic, p->number))
 			code = recheck_refuse(
 				cli,
 				arena_printf(&cli->mem, "the offset of group %s for %s-%d changed",
-					     text_of_user(cli, g->id), cli_z(cli, p->topic->name),
-					     p->number)
+					     text_of_user(cli, shown->id),
+					     cli_z(cli, p->topic->name), p->number)
 					.at);
 	}
+	return code;
+}
+
+int recheck_offsets(struct cli *cli, const struct view *shown, const struct group_look *groups,
+		    const struct offset_plan *plans, int n)
+{
+	const char **ids = arena_must(&cli->mem, (size_t)n * sizeof(*ids)), **topics = NULL;
+	const struct group_look *now;
+	int n_topics = 0, code;
+
+	if (cli_switch(cli, "yes"))
+		return CLI_OK;
+	for (int k = 0; k < n; k++) {
+		ids[k] = groups[k].id;
+		for (int i = 0; i < plans[k].n; i++) {
+			topics = cli_grow_array(cli, topics, n_topics, sizeof(*topics));
+			topics[n_topics++] = cli_z(cli, plans[k].v[i].at.topic->name);
+		}
+	}
+	if ((code = recheck_topics(cli, METADATA_BASIC, shown, topics, n_topics)))
+		return code;
+	/* In the same way as before: the lag has a share group's newer start offsets. */
+	now = group_load_all(cli, shown, ids, n, groups->lag ? GROUP_LAG : GROUP_OFFSETS);
+	for (int k = 0; !code && k < n; k++)
+		code = compare_commits(cli, &groups[k], &now[k], &plans[k]);
 	return code;
 }
 

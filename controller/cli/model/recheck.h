@@ -10,12 +10,10 @@
 /* No name may mean another topic than in `shown`. */
 must_check int recheck_topics(struct cli *, enum metadata_need, const struct view *shown,
 			      const char *const *names, int n);
-/* The plan's topics must be the same, and so must the group's offsets for its partitions. */
+/* For n groups and their plans: the topics must be the same, and so must each group's offsets for
+ * its plan's partitions. */
 must_check int recheck_offsets(struct cli *, const struct view *shown, const struct group_look *,
-			       const struct offset_plan *);
-/* The second half of that, for a caller that checks the topics of many plans at once. */
-must_check int recheck_commits(struct cli *, const struct view *shown, const struct group_look *,
-			       const struct offset_plan *);
+			       const struct offset_plan *, int n);
 /* No further topic may lose records. */
 must_check int recheck_config_loss(struct cli *, const Weir__AlterConfigsResource *,
 				   const struct config_loss *shown);

@@ -27,15 +27,18 @@ static void note_gap(struct topic_users *u, int code, const char *users, const c
 static void load_groups(struct cli *cli, const struct view *v, struct topic_users *u)
 {
 	struct group_listing all;
+	const char **ids;
 
 	group_list(cli, v, &all);
-	u->groups = arena_must(&cli->mem, (size_t)(all.n + 1) * sizeof(*u->groups));
+	ids = arena_must(&cli->mem, (size_t)(all.n + 1) * sizeof(*ids));
+	for (int i = 0; i < all.n; i++)
+		ids[i] = cli_z(cli, all.v[i].said.group_id);
+	u->groups = group_load_all(cli, v, ids, all.n, GROUP_OFFSETS);
 	for (int i = 0; i < all.n; i++) {
-		int code = group_look(cli, v, cli_z(cli, all.v[i].said.group_id), true,
-				      &u->groups[u->n_groups]);
+		int code = group_check_loaded(cli, &u->groups[i], true);
 
 		if (code == CLI_OK)
-			u->n_groups++;
+			u->groups[u->n_groups++] = u->groups[i];
 		else if (code != CLI_MISSING)
 			u->code = code;
 	}

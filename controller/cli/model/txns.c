@@ -68,7 +68,7 @@ static int fail_silent(struct cli *cli, const struct coordinator *c)
 {
 	return cli_fail(cli, CLI_UNREACHABLE,
 			"broker %d, which coordinates transactional id %s, does not respond", c->id,
-			c->key);
+			cli_z(cli, c->key));
 }
 
 int txn_find(struct cli *cli, const char *name, struct coordinator **c, const txn_said **t)
@@ -101,7 +101,7 @@ int txn_take_over(struct cli *cli, struct coordinator *c, const txn_said *t)
 	struct init_producer_id_request in;
 
 	schema_init(&init_producer_id_request_schema, &in);
-	in.transactional_id = str_of(c->key);
+	in.transactional_id = c->key;
 	in.transaction_timeout_ms = t->transaction_timeout_ms;
 	if (dispatch_to_coordinator(
 		    cli, c, requests_make_call(API_INIT_PRODUCER_ID, INIT_VERSION, &in, &out),
@@ -109,7 +109,7 @@ int txn_take_over(struct cli *cli, struct coordinator *c, const txn_said *t)
 		return fail_silent(cli, c);
 	if (out.error_code)
 		return cli_fail_code(cli, out.error_code, (struct str){ 0 },
-				     "the transaction of %s was not aborted", c->key);
+				     "the transaction of %s was not aborted", cli_z(cli, c->key));
 	return CLI_OK;
 }
 

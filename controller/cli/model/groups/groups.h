@@ -32,9 +32,15 @@ struct group_partition {
 	const Weir__PartitionLag *lag; /* NULL: its coordinator does not tell */
 	int32_t n_members;             /* in a share group `member` is one of several */
 };
+struct group_failure {
+	int error;           /* Kafka's code; 0: the group is loaded */
+	const char *subject; /* precedes the group's name; NULL: no response, or no coordinator */
+	struct str message;
+};
 struct group_look {
 	const char *id;
 	struct coordinator *coordinator;
+	struct group_failure failure; /* the rest is valid only without one */
 	const struct describe_groups_response_group *said;
 	/* Of the consumer protocol alone, its members in the same order; NULL. */
 	const struct consumer_group_describe_response_group *next;
@@ -47,10 +53,20 @@ struct group_look {
 	int n_unreadable; /* start offsets */
 };
 
-/* An exit code.  A group that does not exist is CLI_MISSING, unless it may be a new one. */
+enum group_detail {
+	GROUP_OFFSETS, /* members, assignments and committed offsets */
+	GROUP_LAG,     /* also lag and log ends, for which the partitions' leaders are asked */
+};
+/* Returns the groups in the order of their ids.  They share their round trips.  Errors are not
+ * printed, so each group needs group_check_loaded. */
+struct group_look *group_load_all(struct cli *, const struct view *, const char *const *ids, int n,
+				  enum group_detail);
+/* Returns an exit code.  A group that does not exist is CLI_MISSING, unless it may be new. */
+must_check int group_check_loaded(struct cli *, const struct group_look *, bool may_be_new);
+/* Both for one group, with GROUP_LAG. */
 must_check int group_look(struct cli *, const struct view *, const char *id, bool may_be_new,
 			  struct group_look *);
-/* The same without lag and log ends, for which the partitions' leaders are asked. */
+/* The same with GROUP_OFFSETS. */
 must_check int group_load_offsets(struct cli *, const struct view *, const char *id,
 				  bool may_be_new, struct group_look *);
 bool group_is_new(const struct group_look *);      /* the cluster knows nothing of it */
@@ -59,19 +75,7 @@ bool group_is_denied(const struct group_look *, enum acl_op);
 /* Prints that `action` on the group failed, and for a refusal the ACL.  Returns an exit code. */
 must_check int group_fail(struct cli *, const struct group_look *, int error, const char *action,
 			  const char *operation);
-/* Prints that the coordinator does not respond.  Returns an exit code. */
-must_check int group_fail_silent(struct cli *, const struct group_look *);
 /* Returns -1 if the group has no offset for the partition. */
 int64_t group_find_committed(const struct group_look *, const struct image_topic *, int32_t number);
 int64_t group_lag(const struct group_partition *); /* records; -1: unknown */
-/* Adds partitions while a group is looked at. */
-void group_add(struct cli *, struct group_look *, const struct group_partition *);
-void group_add_assigned(struct cli *, const struct view *, struct group_look *,
-			const struct describe_groups_response_member *, struct str topic,
-			const int32_t *partitions, int32_t n);
-/* groups_consumer.c: a group of the consumer protocol, in the words of the classic one.  Returns an
- * exit code; `next` stays NULL if the group cannot be described. */
-must_check int group_describe_consumer(struct cli *, const struct view *, struct group_look *);
-/* *error: Kafka's word about it. */
-must_check int group_delete(struct cli *, const char *id, int *error);
 #define GROUP_ASK_MS 10000

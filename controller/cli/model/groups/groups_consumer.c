@@ -1,34 +1,35 @@
-/* groups_consumer.c - groups of the consumer protocol (KIP-848): ConsumerGroupDescribe told as a
- * DescribeGroups, so that every command shows both kinds. */
+/* groups_consumer.c - groups of the consumer protocol (KIP-848): converts ConsumerGroupDescribe
+ * to DescribeGroups, so that every command shows both kinds. */
 #include "common/wire/kerr.h"
-#include "controller/cli/client/dispatch.h"
-#include "controller/cli/model/groups/groups.h"
+#include "controller/cli/model/groups/group_step.h"
 #include "kafka/consumer_group_describe.h"
 
 enum { VERSION = 0 };
 
-int group_describe_consumer(struct cli *cli, const struct view *v, struct group_look *g)
+static struct kafka_call build_describe(struct cli *cli, const struct group_look *g)
 {
-	struct consumer_group_describe_response *out = arena_must(&cli->mem, sizeof(*out));
-	struct describe_groups_response_group *said;
-	struct consumer_group_describe_request in;
-	struct str id = str_of(g->id);
+	struct consumer_group_describe_request *in =
+		schema_new(&consumer_group_describe_request_schema, &cli->mem, 1);
 
-	schema_init(&consumer_group_describe_request_schema, &in);
-	in.group_ids = &id;
-	in.n_group_ids = 1;
-	in.include_authorized_operations = cli_switch(cli, "dry-run");
-	if (dispatch_to_coordinator(
-		    cli, g->coordinator,
-		    requests_make_call(API_CONSUMER_GROUP_DESCRIBE, VERSION, &in, out),
-		    GROUP_ASK_MS) ||
-	    out->n_groups != 1)
-		return group_fail_silent(cli, g);
+	in->group_ids = group_list_id(cli, g);
+	in->n_group_ids = 1;
+	in->include_authorized_operations = cli_switch(cli, "dry-run");
+	return requests_make_call(API_CONSUMER_GROUP_DESCRIBE, VERSION, in, NULL);
+}
+
+static struct group_failure read_members(struct cli *cli, const struct view *v,
+					 struct group_look *g, const void *response)
+{
+	const struct consumer_group_describe_response *out = response;
+	struct describe_groups_response_group *said;
+
+	if (out->n_groups != 1)
+		return GROUP_SILENT;
 	if (out->groups[0].error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
-		return cli_fail_code(cli, out->groups[0].error_code, out->groups[0].error_message,
-				     "cannot describe group %s", g->id);
+		return (struct group_failure){ out->groups[0].error_code, "cannot describe group",
+					       out->groups[0].error_message };
 	if (out->groups[0].error_code)
-		return CLI_OK;
+		return GROUP_LOADED;
 	said = schema_new(&describe_groups_response_group_schema, &cli->mem, 1);
 	said->group_id = out->groups[0].group_id;
 	said->group_state = out->groups[0].group_state;
@@ -54,5 +55,8 @@ int group_describe_consumer(struct cli *cli, const struct view *v, struct group_
 	}
 	g->said = said;
 	g->next = &out->groups[0];
-	return CLI_OK;
+	return GROUP_LOADED;
 }
+
+const struct group_step group_step_consumer_members = { build_describe, read_members,
+							GROUP_ASK_MS };

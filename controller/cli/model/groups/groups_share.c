@@ -2,7 +2,7 @@
 #include "controller/cli/model/groups/groups_share.h"
 
 #include "common/wire/kerr.h"
-#include "controller/cli/client/dispatch.h"
+#include "controller/cli/model/groups/group_step.h"
 #include "kafka/alter_share_group_offsets.h"
 #include "kafka/delete_share_group_offsets.h"
 #include "kafka/describe_share_group_offsets.h"
@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-enum { DESCRIBE_VERSION = 1, OFFSETS_VERSION = 0 };
+enum { DESCRIBE_VERSION = 1 };
 #define SHARE_ASK_MS 20000 /* the coordinator waits for other brokers */
 
 /* ---- describing ------------------------------------------------------------------------------ */
@@ -28,43 +28,47 @@ static void add_member(struct cli *cli, const struct view *v, struct group_look 
 				   from->assignment.topic_partitions[i].n_partitions);
 }
 
-static int read_members(struct cli *cli, const struct view *v, struct group_look *g)
+static struct kafka_call build_describe(struct cli *cli, const struct group_look *g)
 {
-	struct describe_groups_response_group *said;
-	struct share_group_describe_response out;
-	struct share_group_describe_request in;
-	struct str id = str_of(g->id);
+	struct share_group_describe_request *in =
+		schema_new(&share_group_describe_request_schema, &cli->mem, 1);
 
-	schema_init(&share_group_describe_request_schema, &in);
-	in.group_ids = &id;
-	in.n_group_ids = 1;
-	in.include_authorized_operations = cli_switch(cli, "dry-run");
-	if (dispatch_to_coordinator(
-		    cli, g->coordinator,
-		    requests_make_call(API_SHARE_GROUP_DESCRIBE, DESCRIBE_VERSION, &in, &out),
-		    GROUP_ASK_MS) ||
-	    out.n_groups != 1)
-		return group_fail_silent(cli, g);
-	if (out.groups->error_code == KERR_GROUP_ID_NOT_FOUND) /* deleted since it was listed */
-		return CLI_OK;
-	if (out.groups->error_code)
-		return cli_fail_code(cli, out.groups->error_code, out.groups->error_message,
-				     "cannot describe group %s", g->id);
+	in->group_ids = group_list_id(cli, g);
+	in->n_group_ids = 1;
+	in->include_authorized_operations = cli_switch(cli, "dry-run");
+	return requests_make_call(API_SHARE_GROUP_DESCRIBE, DESCRIBE_VERSION, in, NULL);
+}
+
+static struct group_failure read_members(struct cli *cli, const struct view *v,
+					 struct group_look *g, const void *response)
+{
+	const struct share_group_describe_response *out = response;
+	struct describe_groups_response_group *said;
+
+	if (out->n_groups != 1)
+		return GROUP_SILENT;
+	if (out->groups->error_code == KERR_GROUP_ID_NOT_FOUND) /* deleted since it was listed */
+		return GROUP_LOADED;
+	if (out->groups->error_code)
+		return (struct group_failure){ out->groups->error_code, "cannot describe group",
+					       out->groups->error_message };
 	said = schema_new(&describe_groups_response_group_schema, &cli->mem, 1);
-	said->group_id = id;
-	said->group_state = out.groups->group_state;
+	said->group_id = str_of(g->id);
+	said->group_state = out->groups->group_state;
 	said->protocol_type = STR("share");
-	said->protocol_data = out.groups->assignor_name;
-	said->authorized_operations = out.groups->authorized_operations;
-	said->n_members = out.groups->n_members;
+	said->protocol_data = out->groups->assignor_name;
+	said->authorized_operations = out->groups->authorized_operations;
+	said->n_members = out->groups->n_members;
 	said->members =
 		schema_new(&describe_groups_response_member_schema, &cli->mem, said->n_members);
 	for (int32_t i = 0; i < said->n_members; i++)
-		add_member(cli, v, g, &out.groups->members[i], &said->members[i]);
+		add_member(cli, v, g, &out->groups->members[i], &said->members[i]);
 	g->said = said;
-	g->share = out.groups;
-	return CLI_OK;
+	g->share = out->groups;
+	return GROUP_LOADED;
 }
+
+const struct group_step group_step_share_members = { build_describe, read_members, GROUP_ASK_MS };
 
 static void add_start_offsets(struct cli *cli, const struct view *v, struct group_look *g,
 			      const struct describe_share_group_offsets_response_topic *from)
@@ -95,34 +99,28 @@ static void add_start_offsets(struct cli *cli, const struct view *v, struct grou
 	g->n_unreadable += n_failed;
 }
 
-static int read_start_offsets(struct cli *cli, const struct view *v, struct group_look *g)
+static struct kafka_call build_offsets(struct cli *cli, const struct group_look *g)
 {
-	struct describe_share_group_offsets_request_group one = { .group_id = str_of(g->id),
-								  .n_topics = -1 };
-	struct describe_share_group_offsets_request in = { .groups = &one, .n_groups = 1 };
-	struct describe_share_group_offsets_response out;
-
-	if (dispatch_to_coordinator(cli, g->coordinator,
-				    requests_make_call(API_DESCRIBE_SHARE_GROUP_OFFSETS,
-						       OFFSETS_VERSION, &in, &out),
-				    SHARE_ASK_MS) ||
-	    out.n_groups != 1)
-		return group_fail_silent(cli, g);
-	if (out.groups->error_code)
-		return cli_fail_code(cli, out.groups->error_code, out.groups->error_message,
-				     "the offsets of group %s", g->id);
-	for (int32_t i = 0; i < out.groups->n_topics; i++)
-		add_start_offsets(cli, v, g, &out.groups->topics[i]);
-	return CLI_OK;
+	return requests_build_share_offsets(&cli->mem, str_of(g->id), NULL);
 }
 
-int group_describe_share(struct cli *cli, const struct view *v, struct group_look *g)
+static struct group_failure read_start_offsets(struct cli *cli, const struct view *v,
+					       struct group_look *g, const void *response)
 {
-	int code = read_start_offsets(cli, v, g);
+	const struct describe_share_group_offsets_response *out = response;
 
-	g->is_share = true;
-	return code ? code : read_members(cli, v, g);
+	if (out->n_groups != 1)
+		return GROUP_SILENT;
+	if (out->groups->error_code)
+		return (struct group_failure){ out->groups->error_code, "the offsets of group",
+					       out->groups->error_message };
+	for (int32_t i = 0; i < out->groups->n_topics; i++)
+		add_start_offsets(cli, v, g, &out->groups->topics[i]);
+	return GROUP_LOADED;
 }
+
+const struct group_step group_step_share_offsets = { build_offsets, read_start_offsets,
+						     SHARE_ASK_MS };
 
 /* ---- changing -------------------------------------------------------------------------------- */
 

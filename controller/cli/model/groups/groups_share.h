@@ -3,8 +3,7 @@
 #pragma once
 #include "controller/cli/model/groups/offset_plan.h"
 
-/* All three return an exit code. */
-must_check int group_describe_share(struct cli *, const struct view *, struct group_look *);
+/* Both return an exit code. */
 /* Sets the planned start offsets, and the `code` of each step.  A missing group is created. */
 must_check int group_alter_share_offsets(struct cli *, const struct group_look *,
 					 struct offset_plan *);

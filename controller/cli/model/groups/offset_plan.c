@@ -61,120 +61,156 @@ int offset_plan_add_named(struct cli *cli, const struct view *v, const struct gr
 	return CLI_OK;
 }
 
-static void offset_plan_look(struct cli *cli, const struct view *v, struct offset_plan *p)
-{
-	const char **names = arena_must(&cli->mem, sizeof(*names) * (size_t)(p->n + 1));
-	struct offsets at;
-	int n = 0;
+/* ---- the new offsets ------------------------------------------------------------------------- */
 
-	for (int i = 0; i < p->n; i++)
-		if (i == 0 || p->v[i].at.topic != p->v[i - 1].at.topic)
-			names[n++] = cli_z(cli, p->v[i].at.topic->name);
-	if (n == 0)
-		return;
-	offsets_load(cli, v, names, n, &at);
-	for (int i = 0; i < p->n; i++) {
-		const struct replica_offsets *r =
-			offsets_find(&at, p->v[i].at.topic, p->v[i].at.number);
-		p->v[i].at.start = r->start;
-		p->v[i].at.end = r->hw;
+static void load_bounds(struct cli *cli, const struct view *v, struct offset_plan *plans, int n)
+{
+	struct topic_selection topics = { 0 };
+	struct offsets at;
+
+	for (int k = 0; k < n; k++)
+		for (int i = 0; i < plans[k].n; i++)
+			offsets_add_topic(cli, &topics, plans[k].v[i].at.topic);
+	offsets_load_selection(cli, v, &topics, &at);
+	for (int k = 0; k < n; k++)
+		for (int i = 0; i < plans[k].n; i++) {
+			struct group_partition *p = &plans[k].v[i].at;
+			const struct replica_offsets *r = offsets_find(&at, p->topic, p->number);
+
+			p->start = r->start;
+			p->end = r->hw;
+		}
+}
+
+static bool has_bounds(const struct group_partition *p)
+{
+	return p->start >= 0 && p->end >= 0;
+}
+
+/* Sets each step's `to` to the first record of that time or later, or else to the end. */
+static void find_times(struct cli *cli, struct offset_plan *plans, int n, int64_t time_ms)
+{
+	struct partition_tasks tasks = { 0 };
+	struct offset_step **steps = NULL;
+
+	for (int k = 0; k < n; k++)
+		for (int i = 0; i < plans[k].n; i++) {
+			struct offset_step *s = &plans[k].v[i];
+
+			if (!has_bounds(&s->at))
+				continue;
+			steps = cli_grow_array(cli, steps, tasks.n, sizeof(*steps));
+			steps[tasks.n] = s;
+			dispatch_add_task(cli, &tasks, s->at.topic->name, s->at.number,
+					  DISPATCH_LEADER, time_ms);
+		}
+	dispatch_find_times(cli, &tasks);
+	for (int i = 0; steps && i < tasks.n; i++) {
+		int64_t offset = dispatch_get_offset(&tasks.v[i]);
+
+		steps[i]->code = tasks.v[i].error;
+		steps[i]->to = offset < 0 && !steps[i]->code ? steps[i]->at.end : offset;
 	}
 }
 
-/* ---- where to -------------------------------------------------------------------------------- */
-
-/* The first record of that time or later; the end when all are older. */
-static int64_t find_offset_at(struct cli *cli, struct offset_step *s, int64_t time_ms)
+/* Returns whether the offset is outside the partition, and became the nearest one. */
+static bool resolve_step(const struct offset_aim *aim, struct offset_step *s)
 {
 	const struct group_partition *p = &s->at;
-	struct partition_tasks one = { 0 };
-	int64_t offset;
-
-	dispatch_add_task(cli, &one, p->topic->name, p->number, DISPATCH_LEADER, time_ms);
-	dispatch_list_offsets(cli, &one, UP_TO_HIGH_WATERMARK, CLUSTER_REQUEST_MS);
-	if ((s->code = one.v->error))
-		return -1;
-	offset = dispatch_get_offset(one.v);
-	return offset < 0 ? p->end : offset;
-}
-
-static void offset_step_find(struct cli *cli, const struct offset_aim *aim, struct offset_step *s)
-{
-	const struct group_partition *p = &s->at;
-	int64_t to = -1;
+	int64_t to = s->to;
 
 	s->to = -1;
-	if (p->end < 0 || p->start < 0 || (aim->where == BY_SHIFT && p->committed < 0))
-		return;
+	if (!has_bounds(p) || (aim->where == BY_SHIFT && p->committed < 0))
+		return false;
 	switch (aim->where) {
 	case TO_EARLIEST: to = p->start; break;
 	case TO_LATEST: to = p->end; break;
 	case TO_CURRENT: to = p->committed < 0 ? p->end : p->committed; break;
 	case TO_OFFSET: to = aim->n; break;
-	case TO_TIME: to = find_offset_at(cli, s, aim->n); break;
 	case BY_SHIFT: to = p->committed + i64_min(aim->n, INT64_MAX - p->committed); break;
+	case TO_TIME:
+	case TO_LISTED: break;
 	}
 	if (to >= 0 || aim->where == BY_SHIFT)
 		s->to = i64_max(p->start, i64_min(to, p->end));
+	return s->to >= 0 && s->to != to;
 }
 
-void offset_plan_resolve(struct cli *cli, const struct view *v, const struct group_look *g,
-			 const struct offset_aim *aim, struct offset_plan *p)
+static void resolve_plan(struct cli *cli, const struct group_look *g, const struct offset_aim *aim,
+			 struct offset_plan *p)
 {
-	int n_beyond = 0;
+	int n_outside = 0, n_beyond = 0;
 
-	if (p->n == 0)
-		for (int i = 0; i < g->n; i++)
-			offset_plan_add(cli, g, g->v[i].topic, g->v[i].number, p);
-	offset_plan_look(cli, v, p);
 	for (int i = 0; i < p->n; i++) {
-		offset_step_find(cli, aim, &p->v[i]);
-		n_beyond += aim->where == TO_OFFSET && p->v[i].to >= 0 && p->v[i].to < aim->n;
+		n_outside += resolve_step(aim, &p->v[i]);
+		n_beyond += p->v[i].to >= 0 && p->v[i].to < aim->n;
 	}
-	if (n_beyond > 0)
+	if (aim->where == TO_OFFSET && n_beyond > 0)
 		fprintf(stderr,
 			"warning: offset %lld is beyond the end of %d partition(s), so the group "
 			"skips all their records. For a time, write %s@ and milliseconds since "
 			"1970\n",
 			(long long)aim->n, n_beyond, cli->tool ? "--to-datetime with " : "");
+	if (aim->where == TO_LISTED && n_outside > 0)
+		fprintf(stderr,
+			"warning: %d offset(s) of group %s are outside their partitions, and "
+			"become the nearest offset\n",
+			n_outside, text_of_user(cli, g->id));
 }
 
-/* Found out before anything is written: a file for another cluster changes nothing here. */
-int offset_plan_of_file(struct cli *cli, const struct view *v, const struct group_look *g,
-			const char *path, const struct offset_file *f, struct offset_plan *p)
+void offset_plan_resolve(struct cli *cli, const struct view *v, const struct offset_aim *aim,
+			 const struct group_look *groups, struct offset_plan *plans, int n)
 {
-	int64_t *to = arena_must(&cli->mem, sizeof(*to) * (size_t)(f->n + 1));
-	int n_moved = 0;
+	for (int k = 0; k < n; k++) {
+		const struct group_look *g = &groups[k];
+		bool takes_all = plans[k].n == 0;
+
+		for (int i = 0; takes_all && i < g->n; i++)
+			offset_plan_add(cli, g, g->v[i].topic, g->v[i].number, &plans[k]);
+	}
+	load_bounds(cli, v, plans, n);
+	if (aim->where == TO_TIME)
+		find_times(cli, plans, n, aim->n);
+	for (int k = 0; k < n; k++)
+		resolve_plan(cli, &groups[k], aim, &plans[k]);
+}
+
+/* A file for another cluster fails here, before anything is written. */
+int offset_plan_add_lines(struct cli *cli, const struct view *v, const struct group_look *g,
+			  const char *path, const struct offset_file *f, struct offset_plan *p)
+{
+	struct str id = str_of(g->id);
 
 	for (int i = 0; i < f->n; i++) {
 		const struct offset_line *l = &f->v[i];
-		const struct image_topic *t = image_topic_named(v->image, l->topic);
+		const struct image_topic *t;
 
-		if (l->group.n > 0 && !str_eq(l->group, str_of(g->id)))
+		if (l->group.n > 0 && !str_eq(l->group, id))
 			continue;
+		t = image_topic_named(v->image, l->topic);
 		if (!t || l->partition >= t->n_partitions)
 			return cli_fail(cli, CLI_MISSING,
 					"%s, line %d: there is no partition %s-%d; nothing was "
 					"changed",
 					path, l->line, text_of_user_str(cli, l->topic),
 					l->partition);
-		to[p->n] = l->offset;
 		offset_plan_add(cli, g, t, l->partition, p);
+		p->v[p->n - 1].to = l->offset;
 		p->v[p->n - 1].metadata = l->metadata;
 	}
 	if (p->n == 0)
 		return cli_fail(cli, CLI_MISSING, "%s has no offsets for group %s", path, g->id);
-	offset_plan_look(cli, v, p);
-	for (int i = 0; i < p->n; i++) {
-		offset_step_find(cli, &(struct offset_aim){ TO_OFFSET, to[i] }, &p->v[i]);
-		n_moved += p->v[i].to >= 0 && p->v[i].to != to[i];
-	}
-	if (n_moved > 0)
-		fprintf(stderr,
-			"warning: %d offset(s) of group %s are outside their partitions, and "
-			"become the nearest offset\n",
-			n_moved, text_of_user(cli, g->id));
 	return CLI_OK;
+}
+
+int offset_plan_of_file(struct cli *cli, const struct view *v, const struct group_look *g,
+			const char *path, const struct offset_file *f, struct offset_plan *p)
+{
+	int code = offset_plan_add_lines(cli, v, g, path, f, p);
+
+	if (!code)
+		offset_plan_resolve(cli, v, &(struct offset_aim){ .where = TO_LISTED }, g, p, 1);
+	return code;
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
@@ -189,20 +225,16 @@ int offset_plan_may(struct cli *cli, const struct group_look *g)
 			g->id, g->said->n_members, g->id);
 }
 
-/* As somebody who is no member: a group with members refuses that. */
-int offset_plan_commit(struct cli *cli, const struct group_look *g, struct offset_plan *plan)
+/* Commits without a member id, which a group with members refuses.  NULL: nothing is to be set. */
+static const struct offset_commit_request *build_commit(struct cli *cli, const struct group_look *g,
+							const struct offset_plan *plan)
 {
+	struct offset_commit_request *in = schema_new(&offset_commit_request_schema, &cli->mem, 1);
 	struct offset_commit_request_topic *t =
 		schema_new(&offset_commit_request_topic_schema, &cli->mem, plan->n);
-	struct offset_commit_response out;
-	struct offset_commit_request in;
-	int at = 0;
 
-	if (g->is_share)
-		return group_alter_share_offsets(cli, g, plan);
-	schema_init(&offset_commit_request_schema, &in);
-	in.group_id = str_of(g->id);
-	in.topics = t;
+	in->group_id = str_of(g->id);
+	in->topics = t;
 	for (int i = 0; i < plan->n; i++) {
 		struct offset_commit_request_partition *p =
 			schema_new(&offset_commit_request_partition_schema, &cli->mem, 1);
@@ -213,25 +245,71 @@ int offset_plan_commit(struct cli *cli, const struct group_look *g, struct offse
 		p->committed_offset = plan->v[i].to;
 		p->committed_metadata =
 			str_null(plan->v[i].metadata) ? STR("") : plan->v[i].metadata;
-		t[in.n_topics].name = plan->v[i].at.topic->name;
-		t[in.n_topics].partitions = p;
-		t[in.n_topics++].n_partitions = 1;
+		t[in->n_topics].name = plan->v[i].at.topic->name;
+		t[in->n_topics].partitions = p;
+		t[in->n_topics++].n_partitions = 1;
 	}
-	if (in.n_topics == 0)
-		return CLI_OK;
-	if (dispatch_to_coordinator(
-		    cli, g->coordinator,
-		    requests_make_call(API_OFFSET_COMMIT, COMMIT_VERSION, &in, &out),
-		    GROUP_ASK_MS) ||
-	    out.n_topics != in.n_topics)
-		return cli_fail(cli, CLI_UNREACHABLE,
-				"broker %d does not respond, so the offsets may or may not have "
-				"been written; check with: weir groups describe %s",
-				g->coordinator->id, g->id);
+	return in->n_topics > 0 ? in : NULL;
+}
+
+/* False: the outcome is unknown. */
+static bool read_commit(const struct coordinator_request *r, struct offset_plan *plan)
+{
+	const struct offset_commit_request *in = r->call.in;
+	const struct offset_commit_response *out = r->call.out;
+	int at = 0;
+
+	if (r->err || out->n_topics != in->n_topics)
+		return false;
 	for (int i = 0; i < plan->n; i++)
 		if (plan->v[i].to >= 0)
-			plan->v[i].code = out.topics[at++].partitions[0].error_code;
-	return CLI_OK;
+			plan->v[i].code = out->topics[at++].partitions[0].error_code;
+	return true;
+}
+
+static int fail_unknown_commits(struct cli *cli, const struct coordinator *first, int n_unknown)
+{
+	const char *id = cli_z(cli, first->key);
+
+	if (n_unknown > 1)
+		return cli_fail(
+			cli, CLI_UNREACHABLE,
+			"broker %d does not respond, so the offsets of %d groups, beginning "
+			"with %s, may or may not have been written; check with: weir groups export",
+			first->id, n_unknown, id);
+	return cli_fail(cli, CLI_UNREACHABLE,
+			"broker %d does not respond, so the offsets may or may not have been "
+			"written; check with: weir groups describe %s",
+			first->id, id);
+}
+
+int offset_plan_commit(struct cli *cli, const struct group_look *groups, struct offset_plan *plans,
+		       int n)
+{
+	struct coordinator_request *requests =
+		arena_must(&cli->mem, sizeof(*requests) * ((size_t)n + 1));
+	struct offset_plan **sent = arena_must(&cli->mem, sizeof(*sent) * ((size_t)n + 1));
+	const struct coordinator *first_unknown = NULL;
+	int n_sent = 0, n_unknown = 0, code;
+
+	for (int k = 0; k < n; k++) {
+		const struct offset_commit_request *in;
+
+		if (groups[k].is_share &&
+		    (code = group_alter_share_offsets(cli, &groups[k], &plans[k])))
+			return code;
+		if (groups[k].is_share || !(in = build_commit(cli, &groups[k], &plans[k])))
+			continue;
+		requests[n_sent].to = groups[k].coordinator;
+		requests[n_sent].call =
+			requests_make_call(API_OFFSET_COMMIT, COMMIT_VERSION, in, NULL);
+		sent[n_sent++] = &plans[k];
+	}
+	dispatch_to_each_coordinator(cli, requests, n_sent, GROUP_ASK_MS);
+	for (int k = 0; k < n_sent; k++)
+		if (!read_commit(&requests[k], sent[k]) && n_unknown++ == 0)
+			first_unknown = requests[k].to;
+	return first_unknown ? fail_unknown_commits(cli, first_unknown, n_unknown) : CLI_OK;
 }
 
 bool offset_step_cells(struct out *o, const struct offset_step *s, const char *done)

@@ -21,24 +21,30 @@ void offset_plan_add_range(struct cli *, const struct group_look *, const struct
 must_check int offset_plan_add_named(struct cli *, const struct view *, const struct group_look *,
 				     const char *text, struct offset_plan *);
 
-enum offset_where { TO_EARLIEST, TO_LATEST, TO_OFFSET, TO_TIME, BY_SHIFT, TO_CURRENT };
+struct offset_file;
+/* Adds the lines of this group, and those without a group, for TO_LISTED.  An exit code. */
+must_check int offset_plan_add_lines(struct cli *, const struct view *, const struct group_look *,
+				     const char *path, const struct offset_file *,
+				     struct offset_plan *);
+
+enum offset_where { TO_EARLIEST, TO_LATEST, TO_OFFSET, TO_TIME, BY_SHIFT, TO_CURRENT, TO_LISTED };
 struct offset_aim {
 	enum offset_where where;
 	int64_t n; /* the offset, the time, the shift */
 };
-/* Finds each partition's new offset, or the nearest that exists, and warns about an offset beyond
- * the end.  An empty plan first gets all partitions of the group. */
-void offset_plan_resolve(struct cli *, const struct view *, const struct group_look *,
-			 const struct offset_aim *, struct offset_plan *);
-/* The lines of this group, or without a group.  An exit code; one says what is not there. */
-struct offset_file;
+/* For n groups and their plans: finds each partition's new offset, or the nearest that exists, and
+ * warns about an offset beyond the end.  An empty plan first gets all partitions of its group. */
+void offset_plan_resolve(struct cli *, const struct view *, const struct offset_aim *,
+			 const struct group_look *, struct offset_plan *, int n);
+/* offset_plan_add_lines and offset_plan_resolve for one group. */
 must_check int offset_plan_of_file(struct cli *, const struct view *, const struct group_look *,
 				   const char *path, const struct offset_file *,
 				   struct offset_plan *);
 /* CLI_UNSAFE, with a sentence, when the group has members, who would go on where they are. */
 must_check int offset_plan_may(struct cli *, const struct group_look *);
-/* An exit code; what became of each step is its `code`. */
-must_check int offset_plan_commit(struct cli *, const struct group_look *, struct offset_plan *);
+/* For n groups and their plans.  Returns an exit code, and sets the `code` of each step. */
+must_check int offset_plan_commit(struct cli *, const struct group_look *, struct offset_plan *,
+				  int n);
 /* Of one group, whose name the rows need not say; `done` is the word for what went well. */
 int offset_plan_print(struct cli *, const struct offset_plan *, const char *done);
 struct out;

@@ -50,35 +50,37 @@ static bool may_subscribe(struct cli *cli, const struct group_look *g, int32_t m
 	       has_name(s.topics, s.n_topics, topic);
 }
 
-static bool may_read(struct cli *cli, const struct view *v,
-		     const struct list_groups_response_group *listed, struct str topic)
+static bool may_read(struct cli *cli, const struct group_look *g, struct str topic)
 {
-	struct group_look g;
-
-	if (!str_eq(listed->protocol_type, STR("consumer")) ||
-	    str_eq(listed->group_state, STR("Empty")))
-		return false;
-	if (group_load_offsets(cli, v, cli_z(cli, listed->group_id), true, &g) != CLI_OK)
+	if (group_check_loaded(cli, g, true) != CLI_OK)
 		return true;
-	for (int32_t i = 0; i < g.said->n_members; i++)
-		if (may_subscribe(cli, &g, i, topic))
+	for (int32_t i = 0; i < g->said->n_members; i++)
+		if (may_subscribe(cli, g, i, topic))
 			return true;
 	return false;
 }
 
 const char *subscribers_list(struct cli *cli, const struct view *v, struct str topic)
 {
-	const char *names = NULL;
+	const struct group_look *groups;
+	const char *names = NULL, **ids;
 	struct group_listing all;
+	int n_active = 0;
 
 	group_list(cli, v, &all);
 	if (all.missing)
 		fprintf(stderr,
 			"warning: %s: not all groups could be checked for running consumers\n",
 			all.missing);
-	for (int i = 0, n = 0; i < all.n && n < NAMES_MAX; i++)
-		if (may_read(cli, v, &all.v[i].said, topic)) {
-			const char *name = text_of_user_str(cli, all.v[i].said.group_id);
+	ids = arena_must(&cli->mem, sizeof(*ids) * ((size_t)all.n + 1));
+	for (int i = 0; i < all.n; i++)
+		if (str_eq(all.v[i].said.protocol_type, STR("consumer")) &&
+		    !str_eq(all.v[i].said.group_state, STR("Empty")))
+			ids[n_active++] = cli_z(cli, all.v[i].said.group_id);
+	groups = group_load_all(cli, v, ids, n_active, GROUP_OFFSETS);
+	for (int i = 0, n = 0; i < n_active && n < NAMES_MAX; i++)
+		if (may_read(cli, &groups[i], topic)) {
+			const char *name = text_of_user(cli, ids[i]);
 
 			names = n++ ? arena_printf(&cli->mem, "%s, %s", names, name).at : name;
 		}
