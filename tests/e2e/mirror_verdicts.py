@@ -100,6 +100,23 @@ def no_verdict_is_ok_without_evidence() -> None:
         copy.restart(101)    # brokers stop faster with a controller
 
 
+@test
+def a_source_is_not_quiet_while_a_group_with_members_cannot_be_read() -> None:
+    with mirror.pair(source_conf=OPEN_ACLS) as (source, copy):
+        source.create("t", rf=1)
+        write(source, "t", 10)
+        mirror.create(copy, source, groups="other")
+        mirror.wait_caught_up(copy, source, "t")
+        mirror.promote(copy)
+        commit(source, "readers", "t", 4)
+        member = Member(source, "readers", ["t"])
+        wait_for(member.partitions, 30, "an assignment")
+        source.weir("acls", "allow", "ANONYMOUS", "read", "groups/readers")
+        source.weir("acls", "deny", "ANONYMOUS", "describe", "groups/readers")
+        mirror.run(copy, "can-stop-source", mirror.NAME, code=5, says="group readers has members, but its offsets cannot be read")
+        member.leave()
+
+
 def expect_obstacles(copy: Cluster, *wanted: str) -> None:
     rows = mirror.run_json(copy, "can-stop-source", mirror.NAME, code=6 if wanted else 0)["items"]
     expect_eq([f"{row['check']} {row['subject']}" for row in rows if row["result"] == "failed"], list(wanted), "the obstacles")

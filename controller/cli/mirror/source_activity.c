@@ -4,6 +4,7 @@
 #include "controller/cli/mirror/source_activity.h"
 
 #include "common/base/map.h"
+#include "common/wire/kerr.h"
 #include "controller/cli/base/json.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
@@ -98,22 +99,31 @@ static void find_producers(struct source_activity *a, struct cluster_probe *prob
 /* ---- groups ---------------------------------------------------------------------------------- */
 
 /* A group with members counts if it has offsets in the topics, or has committed nothing yet. */
-static void note_group(struct source_activity *a, struct cluster_probe *probe,
-		       struct probed_partitions all, const struct probed_group *g, bool is_copied)
+static void note_group(struct source_activity *a, struct probed_partitions all,
+		       const struct probed_group *g, const struct cluster_part *fetched,
+		       bool is_copied)
 {
 	struct active_group found = { g->listed.group_id, g->listed.group_state, { 0 }, is_copied };
-	struct offset_fetch_response out;
+	const struct offset_fetch_response *out = fetched->call.out;
+	int32_t n_topics = 0;
 
-	if (!cluster_probe_request(
-		    probe, g->coordinator,
-		    requests_build_offset_fetch(&a->cli->mem, g->listed.group_id, &out)) ||
-	    out.error_code)
-		out.n_topics = 0;
-	for (int32_t i = 0; i < out.n_topics; i++)
-		if (cluster_probe_find_partition(all, out.topics[i].name, 0))
+	if (!fetched->err && out->error_code == KERR_GROUP_AUTHORIZATION_FAILED)
+		a->code = CLI_DENIED;
+	if (fetched->err || out->error_code)
+		a->problem =
+			arena_printf(
+				&a->cli->mem,
+				"group %s has members, but its offsets cannot be read (%s)",
+				text_of_user_str(a->cli, g->listed.group_id),
+				kerr_name(fetched->err ? KERR_NETWORK_EXCEPTION : out->error_code))
+				.at;
+	else
+		n_topics = out->n_topics;
+	for (int32_t i = 0; i < n_topics; i++)
+		if (cluster_probe_find_partition(all, out->topics[i].name, 0))
 			name_list_add(&found.topics, &a->cli->mem,
-				      cli_z(a->cli, out.topics[i].name));
-	if (found.topics.n > 0 || (out.n_topics == 0 && is_copied))
+				      cli_z(a->cli, out->topics[i].name));
+	if (found.topics.n > 0 || (n_topics == 0 && is_copied))
 		a->groups[a->n_groups++] = found;
 }
 
@@ -123,17 +133,26 @@ static void find_groups(struct source_activity *a, struct cluster_probe *probe,
 	char why[200];
 	struct topic_pattern *pattern =
 		copied ? mirror_compile_groups(str_of(copied), why, sizeof(why)) : NULL;
+	struct cluster_parts fetches = { 0 };
 	struct probed_group *groups;
 	int32_t n;
 
 	if (!cluster_probe_list_groups(probe, &groups, &n))
 		a->problem = probe->problem;
 	a->groups = arena_must(&a->cli->mem, sizeof(*a->groups) * (size_t)n + 1);
-	for (const struct probed_group *g = groups; g < groups + n; g++)
-		if (!str_same(g->listed.group_state, STR("Empty")) &&
-		    !str_same(g->listed.group_state, STR("Dead")))
-			note_group(a, probe, all, g,
-				   pattern && topic_pattern_matches(pattern, g->listed.group_id));
+	for (const struct probed_group *g = groups; g < groups + n; g++) {
+		if (str_same(g->listed.group_state, STR("Empty")) ||
+		    str_same(g->listed.group_state, STR("Dead")))
+			continue;
+		groups[fetches.n] = *g;
+		cluster_add_part(
+			probe->cli, &fetches, g->coordinator,
+			requests_build_offset_fetch(&a->cli->mem, g->listed.group_id, NULL));
+	}
+	cluster_send_each(probe->cli, &fetches, CLUSTER_REQUEST_MS);
+	for (int i = 0; i < fetches.n; i++)
+		note_group(a, all, &groups[i], &fetches.v[i],
+			   pattern && topic_pattern_matches(pattern, groups[i].listed.group_id));
 	topic_pattern_free(pattern);
 }
 
