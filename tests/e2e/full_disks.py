@@ -14,6 +14,8 @@ from lib.clients import producer, send, send_ok, values
 from lib.cluster import Cluster, Skipped, expect, expect_eq, main, test, wait_for
 from lib.disk import with_small_disk
 from lib.history import equal_replicas
+from lib.mirror_groups import commit
+from lib.msg import call
 from lib.records import produce
 
 RESERVE = "log.dir.free.bytes.min"
@@ -274,6 +276,27 @@ def commits_go_on_after_they_have_written_more_than_the_reserve():
             group.close()
     with_small_disk(1, 32, commits_go_on_after_they_have_written_more_than_the_reserve, brokers=1,
                     conf={RESERVE: 8 << 20, "log.cleaner.backoff.ms": 600_000, **SMALL_INTERNAL_TOPICS})
+
+
+@test
+def commits_count_as_failed_while_no_client_retries():
+    def commits_count_as_failed_while_no_client_retries(c, disk):
+        def get_verdict():
+            return c.json("cluster", "health", check=False)["commits"]
+
+        def is_refused():
+            topics = [{"name": "t", "partitions": [{"partition_index": 0, "committed_metadata": "x" * 4000}]}]
+            response = call(c, "OffsetCommit", 8, group_id="g", generation_id_or_member_epoch=-1, topics=topics)
+            return response["topics"][0]["partitions"][0]["error_code"]
+        c.create("t", rf=1)
+        commit(c, "g", "t", 0)
+        disk.fill()
+        wait_for(is_refused, 60, "a commit to fail")
+        wait_for(lambda: get_verdict() == "failed", 30, "health to report the one failure")
+        disk.free()
+        wait_for(lambda: get_verdict() == "ok", 30, "health to recover without a commit")
+    with_small_disk(1, 32, commits_count_as_failed_while_no_client_retries, brokers=1,
+                    conf={RESERVE: 2 << 20, **SMALL_INTERNAL_TOPICS})
 
 
 @test

@@ -2,7 +2,8 @@
  *
  * An outage begins with a failed write.  If the leader's state shows its cause, it lasts exactly as
  * long as that cause, whether or not clients retry.  Any other outage lasts while failures follow
- * each other. */
+ * each other.  A lack of space is both: a disk without a free byte keeps it going until a write
+ * succeeds, but a write can also fail on a disk that reports free bytes. */
 #pragma once
 #include "common/base/base.h"
 
@@ -26,10 +27,12 @@ enum outage_cause {
 struct outage { /* zeroed: none */
 	enum outage_cause cause;
 	int64_t since_ms, failed_ms; /* the start of the first failed write; the end of the last */
-	int64_t end_offset;          /* OUTAGE_UNREPLICATED: the high watermark that ends it */
+	/* OUTAGE_UNREPLICATED: the high watermark that ends it; OUTAGE_NO_SPACE: the log's end */
+	int64_t end_offset;
 };
 struct outage_facts {
-	int64_t now_ms, high_watermark;
+	int64_t now_ms, high_watermark, log_end;
+	bool is_disk_exhausted; /* including its reserve */
 	bool is_present[OUTAGE_SLOW_DISK]; /* by cause, from OUTAGE_MIN_ISR on */
 };
 

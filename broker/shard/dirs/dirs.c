@@ -13,6 +13,8 @@
 #include "common/base/log.h"
 #include "common/meta/health/findings.h"
 
+#define EXHAUSTED_BYTES (64 << 10)
+
 void dirs_free(struct dirs *d)
 {
 	for (int i = 0; i < d->n; i++) {
@@ -258,6 +260,12 @@ bool dirs_is_stalled(const struct dirs *d, int dir)
 bool dirs_is_full(const struct dirs *d, int dir)
 {
 	return atomic_load(&d->v[dir].is_full);
+}
+
+/* Some file systems never hand out their last blocks. */
+bool dirs_is_exhausted(const struct dirs *d, int dir)
+{
+	return dirs_is_full(d, dir) && atomic_load(&d->v[dir].free_bytes) < EXHAUSTED_BYTES;
 }
 
 bool dirs_is_filling(const struct dirs *d, int dir)

@@ -137,6 +137,7 @@ void dirs_unsettle(struct dirs *, int dir);
 /* A write met a full disk: no more is produced to it until space.h finds room; any thread. */
 void dirs_fill(struct dirs *, int dir);
 bool dirs_is_full(const struct dirs *, int dir); /* short of space (space.h); any thread */
+bool dirs_is_exhausted(const struct dirs *, int dir); /* its reserve is used up too; any thread */
 bool dirs_is_filling(const struct dirs *, int dir); /* full, or so nearly that health warns */
 bool dirs_set_full(struct dirs *, int dir, bool is_full); /* true: that is a change */
 /* Retries the changes of markers that a full disk has refused; blocks. */

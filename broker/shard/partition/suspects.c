@@ -24,6 +24,8 @@ static struct outage_facts collect_facts(const struct partition *p)
 	return (struct outage_facts){
 		.now_ms = env_mono_ms(p->shard->env),
 		.high_watermark = p->replica.high_watermark,
+		.log_end = p->replica.log_end,
+		.is_disk_exhausted = dirs_is_exhausted(dirs, p->dir),
 		.is_present = { [OUTAGE_MIN_ISR] = !replica_has_enough(&p->replica),
 				[OUTAGE_FULL_DISK] = dirs_is_full(dirs, p->dir),
 				[OUTAGE_FULL_FOLLOWER] = replica_needs_full(&p->replica),

@@ -60,3 +60,21 @@ TEST(other_causes_last_while_failures_follow_each_other)
 	f.now_ms += OUTAGE_QUIET_MS;
 	EXPECT_EQ(outage_measure_ms(&o, &f), -1);
 }
+
+TEST(a_lack_of_space_lasts_without_retries_until_space_returns_or_a_write_succeeds)
+{
+	struct outage_facts f = { .now_ms = 100, .log_end = 7, .is_disk_exhausted = true };
+	struct outage failure = { .cause = OUTAGE_NO_SPACE, .since_ms = 100 }, o = { 0 };
+
+	outage_add_failure(&o, failure, &f);
+	failure.since_ms = f.now_ms = 60100;
+	EXPECT_EQ(outage_measure_ms(&o, &f), 60000);
+	outage_add_failure(&o, failure, &f);
+	f.now_ms = 90100;
+	EXPECT_EQ(outage_measure_ms(&o, &f), 90000);
+	f.log_end++;
+	EXPECT_EQ(outage_measure_ms(&o, &f), -1);
+	f.log_end--;
+	f.is_disk_exhausted = false;
+	EXPECT_EQ(outage_measure_ms(&o, &f), -1);
+}
