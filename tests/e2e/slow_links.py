@@ -190,6 +190,29 @@ def a_large_request_with_an_unknown_outcome_is_not_reported_as_refused():
 
 
 @test
+def a_change_at_a_controller_that_is_deposed_is_not_reported_as_refused():
+    with Cluster(1, controllers=3) as c:
+        leader = c.json("quorum", "status")["leader"]
+        standbys, errors = [node for node in CONTROLLERS if node != leader], Path(c.dir, "errors")
+        once = threading.Lock()
+
+        def pause_standbys(n):
+            if n == CHUNK and once.acquire(blocking=False):    # only the change is that large
+                for node in standbys:
+                    c.pause(node)
+        with SlowLink(free_base_port(), c.nodes[leader]["address"]) as link, errors.open("w") as out:
+            link.on_bytes = pause_standbys
+            with subprocess.Popen([WEIR, "topics", "create", "t", "-c", LARGE_CONFIG, "--controller", link.address,
+                                   "--timeout", "2m"], stdout=subprocess.DEVNULL, stderr=out):
+                try:
+                    wait_for(lambda: "may take effect even if an error follows" in errors.read_text(), 30, "the warning")
+                finally:
+                    for node in standbys:
+                        c.resume(node)
+        expect_eq(c.weir("topics", "list", "-o", "name").stdout.split(), ["t"], f"the topics after {errors.read_text()}")
+
+
+@test
 def a_broker_receives_large_metadata_and_health_knows_that_it_lags():
     with start_with_slow_controller() as (c, link):
         direct = ("--controller", c.nodes[101]["address"])

@@ -156,6 +156,17 @@ static bool is_interrupted(enum err e, Weir__Response *const *response)
 	return e ? e == ERR_CLOSED : (*response)->status->code == KERR_NETWORK_EXCEPTION;
 }
 
+/* A deposed controller also refuses the changes that it has logged, which its successor may still
+ * commit.  Only a broker's requests have numbers by which a repetition is recognized. */
+static void warn_of_unknown_outcome(struct cli *cli, const Weir__Request *request, const char *what)
+{
+	if (cli->link->was_active && !is_look(request) && !cli_switch(cli, "dry-run"))
+		fprintf(stderr,
+			"warning: %s: the controller lost its leadership, so the change may take "
+			"effect even if an error follows\n",
+			what);
+}
+
 /* CLI_OK: there is an answer, which may be a refusal. */
 static int call(struct cli *cli, enum metadata_need need, const Weir__Request *request,
 		const char *what, Weir__Response **out)
@@ -202,6 +213,8 @@ static int call(struct cli *cli, enum metadata_need need, const Weir__Request *r
 						describe_standby(cli, status));
 			continue;
 		}
+		if (status->code == KERR_NOT_CONTROLLER)
+			warn_of_unknown_outcome(cli, request, what);
 		if (status->code != KERR_NOT_CONTROLLER ||
 		    cli_now_ms() + ASK_AGAIN_MS >= began_ms + cli->timeout_ms)
 			break;
@@ -435,6 +448,8 @@ static enum err try_target(struct cli *cli, struct cli_link *link, struct target
 	}
 	if (!e) {
 		link->probed = response->status->code == KERR_NONE ? response : NULL;
+		link->was_active =
+			to.is_controller && link->probed && !is_from_standby(response->status);
 		*active = active_of(cli, response->status);
 	}
 	if (e) {

@@ -11,6 +11,7 @@ struct cli_link {
 	struct target target;
 	uint64_t next_id;
 	bool has_heard;         /* it answers, whatever it says */
+	bool was_active;        /* it is a controller, and was the active one when it was found */
 	bool is_read;           /* the snapshot has been asked for; its answer is on the way */
 	Weir__Response *probed; /* what it said when it was found; until the first question */
 	bool is_orphan;         /* a broker that reaches no controller: it says what it knows */
