@@ -17,13 +17,19 @@ static void on_timer(void *arg);
 static void on_hurry(struct req *);
 static void finish(struct hold *);
 
+/* Behind others on its connection.  Pipelined requests would otherwise each be held in turn. */
+static bool has_waited(const struct req *q)
+{
+	return env_mono_us(q->shard->env) - q->at_us >= HOLD_MS * 1000;
+}
+
 bool metadata_hold(struct req *q, void (*go)(struct req *))
 {
 	struct hold *h;
 
 	if (!q->image || q->image->n_brokers < 2) /* alone: nobody to lose */
 		return false;
-	if (q->client->state == CLIENT_NEW && !lost_peers_any(q->shard))
+	if ((q->client->state == CLIENT_NEW || has_waited(q)) && !lost_peers_any(q->shard))
 		return false;
 	h = ARENA_NEW(q, struct hold, 1);
 	*h = (struct hold){ .q = q, .go = go };
