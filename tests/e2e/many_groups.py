@@ -96,6 +96,9 @@ def commands_share_round_trips_among_groups_of_all_types():
                            "absent": "GROUP_ID_NOT_FOUND"}, "the errors of the deletion")
         expect(count_round_trips(done.stderr) <= ROUND_TRIPS_MAX, "the deletion took a round trip for each group")
         expect_eq(c.weir("groups", "list", "-o", "name").stdout.split(), GROUPS[:3], "the remaining groups")
+        commit(c, "twice", "t", 1)
+        rows = c.json("groups", "delete", "twice", "twice", "--yes", check=False)["items"]
+        expect_eq([row["error"] for row in rows], [None, "GROUP_ID_NOT_FOUND"], "the errors for a repeated name")
 
 
 @test
@@ -145,58 +148,79 @@ def kafkas_tool_handles_all_groups():
         expect_eq(c.json("groups", "list")["items"], [], "the remaining groups")
 
 
+def find_coordinators(c):
+    return {row["group"]: row["coordinator"] for row in c.json("groups", "list", check=False)["items"]}
+
+
 @contextlib.contextmanager
-def kill_at_request(c, broker, api, number):
-    """Yields the arguments that send a command through the proxies."""
-    seen = []
+def fail_at_request(c, api, number, kills):
+    """Closes a coordinator's connection at that request and, with `kills`, ends the broker first.
+    Yields the arguments that send a command through the proxies."""
+    broker, seen = wait_for(lambda: find_coordinators(c).get(GROUPS[0]), 30, "a coordinator"), []
+    proxy = c.proxies[broker]
 
     def count_request(name):
         seen.append(name)
-        if name == api and seen.count(api) == number:
+        if name != api or seen.count(api) < number:
+            return
+        if kills:
+            proxy.is_silent = True    # the command notices only when the successors are elected
             c.kill(broker)
-    c.proxies[broker].before_request = count_request
+            wait_for(lambda: all(p["leader"] not in (broker, -1) for p in c.json("partitions", "list", OFFSETS_TOPIC)["items"]),
+                     30, "new coordinators")
+        raise OSError
+    proxy.before_request = count_request
     yield "-b", ",".join(proxy.address for proxy in c.proxies.values()), "--command-config", c.client_file
     expect(seen.count(api) >= number, f"broker {broker} got too few {api} requests")
-    c.proxies[broker].before_request = lambda name: None
-    c.restart(broker)
-    wait_for(lambda: c.weir("cluster", "health", check=False).returncode == 0, 60, "a healthy cluster")
-
-
-def find_coordinator(c):
-    return wait_for(lambda: c.json("groups", "list", check=False)["items"], 30, "a list of groups")[0]["coordinator"]
+    proxy.before_request, proxy.is_silent = lambda name: None, False
+    if kills:
+        c.restart(broker)
+        wait_for(lambda: c.weir("cluster", "health", check=False).returncode == 0, 60, "a healthy cluster")
 
 
 @test
-def a_coordinator_dies_among_pipelined_requests():
+def commands_follow_a_coordinator_that_dies_among_pipelined_requests():
     with ProxiedCluster(3, CONF, NEVER_FENCED) as c:
         create_groups(c)
         for api in "DescribeGroups", "OffsetFetch":
-            with kill_at_request(c, find_coordinator(c), api, 10) as route:
+            with fail_at_request(c, api, 10, kills=True) as route:
                 expect_eq(parse_export(c.weir("groups", "export", *route).stdout), OFFSETS, f"the export after {api}")
+        with fail_at_request(c, "OffsetCommit", 10, kills=True) as route:
+            c.weir("groups", "import", write_file(c, ((group, "t", 0, 10) for group in GROUPS)), "--yes", *route)
+        expect_eq(parse_export(c.weir("groups", "export").stdout), dict.fromkeys(GROUPS, 10), "the imported offsets")
+        with fail_at_request(c, "DeleteGroups", 1, kills=True) as route:
+            c.weir("groups", "delete", *GROUPS, "--yes", *route)
+        expect_eq(find_coordinators(c), {}, "the remaining groups")
 
+
+@test
+def changes_with_an_unknown_outcome_are_counted():
+    with ProxiedCluster(2, CONF, NEVER_FENCED) as c:
+        create_groups(c)
         path = write_file(c, ((group, "t", 0, 10) for group in GROUPS))
-        with kill_at_request(c, find_coordinator(c), "OffsetCommit", 10) as route:
+        with fail_at_request(c, "OffsetCommit", 10, kills=False) as route:
             done = c.weir("groups", "import", path, "--yes", *route, check=False)
         unknown = re.search(r"the offsets of (\d+) groups, beginning with g\d+, may or may not have been written", done.stderr)
         expect(done.returncode == 3 and unknown, f"exit code {done.returncode}: {done.stderr}")
         n_old = sum(offset != 10 for offset in parse_export(c.weir("groups", "export").stdout).values())
         expect(0 < n_old <= int(unknown[1]), f"{n_old} groups have old offsets: {done.stderr}")
 
-        with kill_at_request(c, find_coordinator(c), "DeleteGroups", 1) as route:
+        with fail_at_request(c, "DeleteGroups", 1, kills=False) as route:
             done = c.weir("groups", "delete", *GROUPS, "--yes", *route, check=False)
         counts = re.search(r"(\d+) group\(s\) were deleted, and (\d+), beginning", done.stderr)
         expect(done.returncode == 3 and counts, f"exit code {done.returncode}: {done.stderr}")
-        n_left = len(c.json("groups", "list")["items"])
+        n_left = len(find_coordinators(c))
         expect_eq((len(GROUPS) - n_left, n_left), (int(counts[1]), int(counts[2])), "the deleted and the remaining groups")
 
 
 @test
-def the_memory_of_an_import_grows_with_its_file():
-    with Cluster(1, CONF) as c:
-        c.weir("topics", "create", "t", "-p", "10")
+def the_cost_of_an_import_grows_only_with_its_file():
+    """A pass over the file, or a lookup that is held for 2 ms, for each group would exceed the command's time."""
+    with Cluster(2, CONF, NEVER_FENCED) as c:
+        c.weir("topics", "create", "t", "-p", "2")
         commit(c, "first", "t", 0)
-        path = write_file(c, ((f"g{i}", "t", p, 0) for i in range(8000) for p in range(10)))
-        expect_eq(c.weir("groups", "import", path, "--dry-run").stdout.count("would be set"), 80_000, "the planned offsets")
+        path = write_file(c, ((f"g{i}", "t", p, 0) for i in range(30_000) for p in range(2)))
+        expect_eq(c.weir("groups", "import", path, "--dry-run").stdout.count("would be set"), 60_000, "the planned offsets")
 
 
 def delete_groups(c, groups):

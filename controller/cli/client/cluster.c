@@ -522,6 +522,7 @@ static bool can_pipeline(int api_key)
 {
 	switch (api_key) {
 	case API_CONSUMER_GROUP_DESCRIBE:
+	case API_DELETE_GROUPS:
 	case API_DESCRIBE_GROUPS:
 	case API_DESCRIBE_SHARE_GROUP_OFFSETS:
 	case API_FIND_COORDINATOR:

@@ -101,9 +101,9 @@ int dispatch_find_coordinator(struct cli *cli, enum coordinator_kind kind, const
 	return coordinator_check_found(cli, *out);
 }
 
-static enum routes_action choose_action(const struct cluster_part *p)
+static enum routes_action choose_action(const struct cluster_part *p, bool may_repeat)
 {
-	int error = p->err && !p->is_sent ? KERR_NOT_COORDINATOR : get_outcome(p);
+	int error = p->err && (may_repeat || !p->is_sent) ? KERR_NOT_COORDINATOR : get_outcome(p);
 
 	if (p->is_rejected || (!p->err && !dispatch_is_coordinator_moving(error)))
 		return ROUTES_DONE;
@@ -128,7 +128,8 @@ static void send_round(struct cli *cli, struct coordinator_round *r, int64_t tim
 	cluster_send_each(cli, &r->parts, timeout_ms);
 	r->parts.n = r->n_moved = 0;
 	for (int i = 0; i < n; i++) {
-		enum routes_action action = choose_action(&r->parts.v[i]);
+		enum routes_action action =
+			choose_action(&r->parts.v[i], r->pending[i]->may_repeat);
 
 		r->pending[i]->err = r->parts.v[i].err;
 		if (action == ROUTES_DONE || action == ROUTES_FAIL)

@@ -19,6 +19,7 @@ must_check enum err dispatch_to_coordinator(struct cli *, struct coordinator *c,
 struct coordinator_request {
 	struct coordinator *to;
 	struct kafka_call call; /* a missing `out` is allocated */
+	bool may_repeat;        /* at the next coordinator, if a change has an unknown outcome */
 	enum err err;
 };
 /* The same for many requests, which share their round trips and retries. */

@@ -1,5 +1,6 @@
 /* group_delete.c - see group_delete.h.  Each broker gets its groups in batches.  A group whose
- * coordinator has moved is then sent alone, which follows the move. */
+ * coordinator has moved or failed is then sent alone, which follows the move.  If the first attempt
+ * has deleted it, the result is GROUP_ID_NOT_FOUND, as with Kafka's clients. */
 #include "controller/cli/model/groups/group_delete.h"
 
 #include "common/base/map.h"
@@ -21,11 +22,15 @@ static struct kafka_call build_call(const struct delete_groups_request *in)
 	return requests_make_call(API_DELETE_GROUPS, DELETE_VERSION, in, NULL);
 }
 
-/* Results may have another order than the request. */
-static int find_result(const struct kafka_call *call, struct str id)
+/* Kafka may reorder the results, and has one for a repeated name. */
+static int find_result(const struct kafka_call *call, int32_t place)
 {
+	const struct delete_groups_request *in = call->in;
 	const struct delete_groups_response *out = call->out;
+	struct str id = in->groups_names[place];
 
+	if (place < out->n_results && str_eq(out->results[place].group_id, id))
+		return out->results[place].error_code;
 	for (int32_t i = 0; i < out->n_results; i++)
 		if (str_eq(out->results[i].group_id, id))
 			return out->results[i].error_code;
@@ -35,9 +40,7 @@ static int find_result(const struct kafka_call *call, struct str id)
 static void read_batch(const struct cluster_part *p, const struct batch_of_groups *b)
 {
 	for (int32_t i = 0; i < b->in.n_groups_names; i++)
-		*b->errors[i] = !p->err      ? find_result(&p->call, b->ids[i])
-				: p->is_sent ? KERR_NETWORK_EXCEPTION
-					     : KERR_NOT_COORDINATOR;
+		*b->errors[i] = p->err ? KERR_NETWORK_EXCEPTION : find_result(&p->call, i);
 }
 
 static void delete_in_batches(struct cli *cli, struct coordinator *const *all, int n, int *errors)
@@ -67,30 +70,34 @@ static void delete_in_batches(struct cli *cli, struct coordinator *const *all, i
 		read_batch(&parts.v[i], batches[i]);
 }
 
-static void delete_moved(struct cli *cli, struct coordinator *const *all, int n, int *errors)
+static void retry_deletions(struct cli *cli, struct coordinator *const *all, int n, int *errors)
 {
-	struct coordinator_request *requests =
-		arena_must(&cli->mem, sizeof(*requests) * ((size_t)n + 1));
+	size_t capacity = (size_t)n + 1;
+	struct coordinator_request *requests = arena_must(&cli->mem, capacity * sizeof(*requests));
+	struct coordinator **moved = arena_must(&cli->mem, capacity * sizeof(*moved));
+	int **results = arena_must(&cli->mem, capacity * sizeof(*results));
 	int n_moved = 0;
 
 	for (int i = 0; i < n; i++) {
 		struct delete_groups_request *in;
 
-		if (!dispatch_is_coordinator_moving(errors[i]))
+		if (errors[i] != KERR_NETWORK_EXCEPTION &&
+		    !dispatch_is_coordinator_moving(errors[i]))
 			continue;
 		in = arena_must(&cli->mem, sizeof(*in));
 		in->groups_names = &all[i]->key;
 		in->n_groups_names = 1;
-		requests[n_moved++] =
-			(struct coordinator_request){ .to = all[i], .call = build_call(in) };
+		requests[n_moved] = (struct coordinator_request){ .to = all[i],
+								  .call = build_call(in),
+								  .may_repeat = true };
+		results[n_moved] = &errors[i];
+		moved[n_moved++] = all[i];
 	}
+	coordinator_find_all(cli, moved, n_moved);
 	dispatch_to_each_coordinator(cli, requests, n_moved, GROUP_ASK_MS);
-	for (int i = 0, k = 0; i < n; i++)
-		if (requests[k].to == all[i]) {
-			errors[i] = requests[k].err ? KERR_NETWORK_EXCEPTION
-						    : find_result(&requests[k].call, all[i]->key);
-			k++;
-		}
+	for (int i = 0; i < n_moved; i++)
+		*results[i] = requests[i].err ? KERR_NETWORK_EXCEPTION
+					      : find_result(&requests[i].call, 0);
 }
 
 static int check_outcomes(struct cli *cli, struct coordinator *const *all, int n, const int *errors)
@@ -125,6 +132,6 @@ int group_delete_all(struct cli *cli, const char *const *ids, int n, const int *
 		if ((code = coordinator_check_found(cli, all[i])))
 			return code;
 	delete_in_batches(cli, all, n, errors);
-	delete_moved(cli, all, n, errors);
+	retry_deletions(cli, all, n, errors);
 	return check_outcomes(cli, all, n, errors);
 }

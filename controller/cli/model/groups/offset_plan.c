@@ -303,6 +303,8 @@ int offset_plan_commit(struct cli *cli, const struct group_look *groups, struct 
 		requests[n_sent].to = groups[k].coordinator;
 		requests[n_sent].call =
 			requests_make_call(API_OFFSET_COMMIT, COMMIT_VERSION, in, NULL);
+		/* The offsets are absolute.  With many groups, any failure meets some in flight. */
+		requests[n_sent].may_repeat = n > 1;
 		sent[n_sent++] = &plans[k];
 	}
 	dispatch_to_each_coordinator(cli, requests, n_sent, GROUP_ASK_MS);
