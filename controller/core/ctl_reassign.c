@@ -135,13 +135,15 @@ static struct kerr_why cancel(struct ctl_result *r, struct election *e)
 	return fine;
 }
 
+/* Eligible replicas count too: while the ISR is short, they are the other copies of the committed
+ * records. */
 static bool is_too_few(const struct election *e, const struct image_ids *replicas)
 {
 	const struct image_partition *p = image_partition(e->topic, e->partition);
-	struct image_ids left = image_ids_without(&p->isr, &p->adding);
+	int32_t n_left =
+		image_ids_without(&p->isr, &p->adding).n + image_ids_without(&p->elr, &p->adding).n;
 
-	return left.n < i32_min(e->min_isr, replicas->n) &&
-	       p->isr.n >= i32_min(e->min_isr, p->replicas.n);
+	return n_left < i32_min(e->min_isr, replicas->n) && n_left < p->isr.n + p->elr.n;
 }
 
 /* One of the originals is in sync, or eligible and there to lead; or none of the added ones is
