@@ -254,7 +254,10 @@ mutant cancel_loses_what_only_targets_have controller/core/ctl_reassign.c \
 	's/return (isr\.n > 0 \|\| is_any_alive\(im, &elr\))/return true || $1/'
 by story/controller_test
 mutant cancel_below_min_isr controller/core/ctl_reassign.c \
-	's/return (left\.n < i32_min)/return false \&\& $1/'
+	's/return (n_left < i32_min)/return false \&\& $1/'
+by story/controller_test
+mutant cancel_removes_an_eligible_copy controller/core/ctl_reassign.c \
+	's/n_left < p->isr\.n \+ p->elr\.n/p->elr.n == 0 \&\& n_left < p->isr.n/'
 by story/controller_test
 mutant second_move_forgets_where_it_began controller/core/ctl_reassign.c \
 	's/original = image_ids_without\(&p->replicas, &p->adding\)/original = p->replicas/'
