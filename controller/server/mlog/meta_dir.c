@@ -115,16 +115,21 @@ enum err meta_dir_find(struct env *env, const char *dir, struct meta_dir *out, i
 	return e;
 }
 
-/* Only a directory that holds no metadata yet changes its cluster. */
 enum err meta_dir_adopt(struct env *env, const char *dir, int32_t node_id, struct str cluster_id,
 			struct meta_dir *m)
 {
-	if (str_eq(cluster_id, str_of(m->cluster_id)))
+	struct meta_dir adopted = *m;
+	enum err e;
+
+	if (!m->has_failed_write && str_eq(cluster_id, str_of(m->cluster_id)))
 		return ERR_OK;
 	if (cluster_id.n == 0 || cluster_id.n >= sizeof(m->cluster_id))
 		return ERR_INVALID;
-	copy(m->cluster_id, sizeof(m->cluster_id), cluster_id);
-	return write_properties(env, dir, node_id, m);
+	copy(adopted.cluster_id, sizeof(adopted.cluster_id), cluster_id);
+	if ((e = write_properties(env, dir, node_id, &adopted)) == ERR_OK)
+		*m = adopted;
+	m->has_failed_write = e != ERR_OK;
+	return e;
 }
 
 void meta_dir_close(struct meta_dir *m)

@@ -7,6 +7,7 @@ struct meta_dir {
 	struct file *lock;
 	char cluster_id[64];
 	char directory_id[UUID_TEXT];
+	bool has_failed_write; /* the file may have another cluster id than the one above */
 };
 /* Creates what is missing.  cluster_id: what the operator asked for, empty for whatever is there; a
  * new directory without it gets a random one.  why: one sentence when it fails. */
@@ -16,6 +17,8 @@ must_check enum err meta_dir_open(struct env *, const char *dir, int32_t node_id
 /* Whose directory it is; locked all the same.  Nothing is made that is not there. */
 must_check enum err meta_dir_find(struct env *, const char *dir, struct meta_dir *,
 				  int32_t *node_id, char *why, size_t cap);
+/* Durably changes the cluster id of a directory that holds no metadata yet.  After an error the
+ * struct keeps its id, and the call may be retried. */
 must_check enum err meta_dir_adopt(struct env *, const char *dir, int32_t node_id,
 				   struct str cluster_id, struct meta_dir *);
 void meta_dir_close(struct meta_dir *);
