@@ -35,7 +35,11 @@ void refused_note(struct refused *r, const struct refused_batch *b, int64_t now_
 	struct refused_batch *e = mem_alloc(sizeof(*e));
 
 	ASSERT(b->producer_id >= 0 && b->error != 0);
-	*e = was && producer_seq_is_after(b->first_seq, was->first_seq) ? *was : *b;
+	*e = *b;
+	e->refused_ms = now_ms;
+	if (was && producer_seq_is_after(b->first_seq, was->first_seq) &&
+	    now_ms - was->refused_ms < REFUSED_MS)
+		*e = *was;
 	forget(r, b);
 	grow_old(r, now_ms);
 	map_put(&r->now, key_of(b), e);

@@ -27,7 +27,8 @@ struct refused_batch {
 	int64_t producer_id;
 	int16_t epoch;
 	int32_t first_seq;
-	int error; /* what was answered, an enum kerr */
+	int error;          /* of the response, an enum kerr */
+	int64_t refused_ms; /* set by refused_note */
 };
 struct refused {
 	struct map now, before; /* -> struct refused_batch, heap, owned */
@@ -37,7 +38,8 @@ struct refused {
 void refused_init(struct refused *, uint64_t seed);
 void refused_fini(struct refused *);
 bool refused_any(const struct refused *);
-/* Of several batches of one producer the first is remembered. */
+/* Of several batches of one producer the first is remembered.  After REFUSED_MS a later one takes
+ * its place: another leader may have accepted the first, which then never comes again. */
 void refused_note(struct refused *, const struct refused_batch *, int64_t now_ms);
 /* The answer that a batch gets because of one before it; 0: none.  `b` is also forgotten when it
  * is itself the one that was refused: it is judged anew. */

@@ -124,3 +124,20 @@ TEST(there_are_never_more_than_twice_the_limit)
 	EXPECT_EQ(before(&r, batch(0, 6), 0), 0);
 	refused_fini(&r);
 }
+
+/* Another leader has accepted the first batch, so only later ones come. */
+TEST(retries_of_later_batches_do_not_keep_a_refusal_for_ever)
+{
+	struct refused r;
+	int64_t now_ms = 0;
+
+	refused_init(&r, 1);
+	note(&r, batch(7, 5), now_ms);
+	for (; now_ms <= 3 * REFUSED_MS && before(&r, batch(7, 9), now_ms); now_ms += 100) {
+		note(&r, batch(7, 9), now_ms);
+		EXPECT_EQ(before(&r, batch(7, 10), now_ms), ERROR);
+		note(&r, batch(7, 10), now_ms);
+	}
+	EXPECT_EQ(now_ms, REFUSED_MS + 100);
+	refused_fini(&r);
+}
