@@ -106,10 +106,14 @@ bool plog_has_stale_point(const struct plog *l)
 
 enum err plog_forget_lowered(struct plog *l, bool now)
 {
+	enum err e;
+
 	if (!l->is_lowered || (!now && !plog_has_stale_point(l)))
 		return ERR_OK;
+	if ((e = small_file_remove(l->home.env, l->dir, FILE_NAME)))
+		return e;
 	l->is_lowered = false;
 	l->names_changed = true;
 	l->is_unnamed |= !now; /* for start_marker_is_dir_unsynced, until the next flush */
-	return small_file_remove(l->home.env, l->dir, FILE_NAME);
+	return ERR_OK;
 }

@@ -65,11 +65,11 @@ enum err start_marker_remove(struct env *env, const char *dir)
 		if (!found_is(&names.v[i], SUFFIX))
 			continue;
 		segment_path(path, &(struct segment_home){ .dir = dir }, names.v[i].base, SUFFIX);
-		if (!(e = env->files->unlink(env, path)))
-			e = env->files->sync_dir(env, dir);
+		e = env->files->unlink(env, path);
 	}
 	plog_names_free(&names);
-	return e;
+	/* Also without a marker: an earlier attempt may have failed after the unlink. */
+	return e ? e : env->files->sync_dir(env, dir);
 }
 
 /* After a clean stop the checkpoint is exact.  A marker above it has outlived a release that

@@ -324,9 +324,10 @@ bool dirs_are_unsure(const struct dirs *d)
 void dirs_record_epoch(struct dirs *d, int dir, int64_t broker_epoch)
 {
 	enum err e = dirs_check(d, dir) ? write_marker(d, dir, broker_epoch) : ERR_OK;
+	bool is_shortage = e == ERR_NOSPACE || e == ERR_NOFILES;
 
-	atomic_store(&d->v[dir].lacks_run_marker, e == ERR_NOSPACE);
-	if (e == ERR_NOSPACE || e == ERR_NOFILES)
+	atomic_store(&d->v[dir].lacks_run_marker, is_shortage);
+	if (is_shortage)
 		log_warn("dirs",
 			 "the run marker cannot be written: after a kill, the replicas in this log "
 			 "directory count as incomplete",

@@ -57,7 +57,7 @@ struct dir {
 	_Atomic bool is_unsettled;    /* the next start must scan: a log was left half way */
 	_Atomic bool is_full;         /* space.h */
 	_Atomic bool has_clean_marker; /* a full disk kept it: no log may change until it is gone */
-	_Atomic bool lacks_run_marker; /* a full disk kept it from being written */
+	_Atomic bool lacks_run_marker; /* there was no space or descriptor to write it */
 	_Atomic int64_t caught_up_bytes; /* while full: stored by followers outside the ISR */
 	_Atomic bool has_strays;      /* -stray directories, for DescribeLogDirs to look for */
 	_Atomic int64_t free_bytes;   /* as of the last look */
@@ -140,7 +140,7 @@ bool dirs_is_full(const struct dirs *, int dir); /* short of space (space.h); an
 bool dirs_is_exhausted(const struct dirs *, int dir); /* its reserve is used up too; any thread */
 bool dirs_is_filling(const struct dirs *, int dir); /* full, or so nearly that health warns */
 bool dirs_set_full(struct dirs *, int dir, bool is_full); /* true: that is a change */
-/* Retries the changes of markers that a full disk has refused; blocks. */
+/* Retries the changes of markers that lacked space or a descriptor; blocks. */
 void dirs_retry_markers(struct dirs *, int dir);
 /* Under which nothing was lost, in no directory; -1: something may be missing. */
 int64_t dirs_previous_epoch(const struct dirs *);

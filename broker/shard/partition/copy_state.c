@@ -102,8 +102,14 @@ bool copy_state_has_order(const struct partition *p)
  * if that was an earlier one, the leader or the source will tell where this log diverges. */
 static enum err read_done_order(struct order *o)
 {
-	enum err e = order_file_read(o->env, o->dir, &o->done_epoch);
+	int32_t done_epoch = o->done_epoch;
+	enum err e = order_file_read(o->env, o->dir, &done_epoch);
 
+	/* The attempt that wrote the file may have failed before its name was durable. */
+	if (!e && done_epoch >= o->epoch && o->last_epoch < o->epoch)
+		e = o->env->files->sync_dir(o->env, o->dir);
+	if (!e)
+		o->done_epoch = done_epoch;
 	if (e == ERR_CORRUPT || (!e && o->last_epoch >= o->epoch))
 		o->done_epoch = o->epoch;
 	return e == ERR_CORRUPT ? ERR_OK : e;

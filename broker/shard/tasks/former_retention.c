@@ -108,12 +108,10 @@ static void end_save(struct job *job)
 	struct former_retention *f = &j->p->former_retention;
 
 	f->is_saving = false;
+	f->saved = j->limits;
+	f->saved_dir = j->dir;
 	/* Any other failure was logged, and is not retried every second. */
-	if (j->err != ERR_NOFILES) {
-		f->saved = j->limits;
-		f->saved_dir = j->dir;
-		f->has_file = true;
-	}
+	f->has_file = !plog_is_shortage(j->err);
 	partition_job_back(j->p);
 	mem_free(j);
 }

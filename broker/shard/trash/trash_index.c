@@ -136,7 +136,6 @@ static enum err sync_new_rows(struct trash_index *x, int64_t n_left)
 
 		if (!row->needs_sync)
 			continue;
-		row->needs_sync = false;
 		syncs_all |= files->sync_all && n_left-- >= SYNC_ALL_MIN &&
 			     env_mono_ms(x->env) >= deadline_ms;
 		snprintf(path, sizeof(path), "%s/%s", x->root, row->name);
@@ -145,7 +144,10 @@ static enum err sync_new_rows(struct trash_index *x, int64_t n_left)
 			first = e;
 	}
 	e = (syncs_all ? files->sync_all : files->sync_dir)(x->env, x->root);
-	return first ? first : e;
+	e = first ? first : e;
+	STRMAP_FOR (slot, &x->rows)
+		((struct trash_row *)slot->value)->needs_sync &= e == ERR_NOFILES;
+	return e;
 }
 
 enum err trash_index_scan(struct trash_index *x, enum trash_scan how)

@@ -14,7 +14,7 @@ struct trash_row {
 	Weir__TrashEntry *entry;
 	enum trash_rank rank;
 	int64_t since_ms; /* monotonic; TRASH_NEVER: it does not expire */
-	bool needs_sync;  /* only during a scan */
+	bool needs_sync;  /* outlasts a scan only if that lacked a descriptor */
 	char name[];
 };
 struct trash_index {
