@@ -9,6 +9,7 @@
 static const char *const suffixes[] = { ".index", ".timeindex", ".txnindex", ".log" };
 
 static enum err rename_all(struct plog *, int64_t base, const char *from, const char *to);
+static enum err rename_one(struct plog *, int64_t base, const char *from, const char *to);
 static int32_t first_of(const struct plog *, const struct plog_exchange *);
 static enum err retire_old(struct plog *, int32_t first, int32_t n);
 static void forget_cursors(struct plog *, const struct plog_exchange *);
@@ -100,31 +101,46 @@ static enum err sync_names(struct plog *l)
 	return l->home.env->files->sync_dir(l->home.env, l->dir);
 }
 
-/* What is cut off must not come back with the new segment after a crash.  The .log goes last here,
- * too: until then a start that finishes the exchange does no harm. */
+static enum err unlink_one(struct plog *l, int64_t base, const char *suffix, const char *stage)
+{
+	char path[SEGMENT_PATH_MAX], name[32];
+	enum err e;
+
+	snprintf(name, sizeof(name), "%s%s", suffix, stage);
+	segment_path(path, &l->home, base, name);
+	e = l->home.env->files->unlink(l->home.env, path);
+	return e == ERR_NOT_FOUND ? ERR_OK : e;
+}
+
+/* A .cleaned file makes a start discard all .swap files.  Without it, a start would take a lone
+ * .log.swap for a whole segment without aborted transactions.  A full disk may refuse the longer
+ * name, which must not stop the truncation that frees it. */
+static enum err remove_swaps(struct plog *l, int64_t base)
+{
+	enum err renamed = rename_one(l, base, ".log.swap", ".log.cleaned"), e = ERR_OK;
+
+	if (renamed == ERR_IO)
+		return renamed;
+	for (size_t i = 0; i < ARRAY_LEN(suffixes) && !e; i++)
+		e = unlink_one(l, base, suffixes[i], ".swap");
+	return e || renamed ? e : unlink_one(l, base, ".log", ".cleaned");
+}
+
+/* Truncated records must not come back with the new segment after a crash. */
 enum err plog_exchange_undo(struct plog *l)
 {
-	int64_t base = l->exchange_base;
+	enum err e;
 
 	if (l->exchange_end == 0)
 		return ERR_OK;
 	if (l->home.has_swap) {
-		enum err e = finish(l, sync_names(l));
-
+		e = finish(l, sync_names(l));
 		return e == ERR_OK ? plog_fail(l, sync_names(l)) : e;
 	}
 	MARK(exchange_undone);
 	l->exchange_end = 0;
-	for (size_t i = 0; i < ARRAY_LEN(suffixes); i++) {
-		char path[SEGMENT_PATH_MAX], name[32];
-		enum err e;
-
-		snprintf(name, sizeof(name), "%s.swap", suffixes[i]);
-		segment_path(path, &l->home, base, name);
-		e = l->home.env->files->unlink(l->home.env, path);
-		if (e != ERR_OK && e != ERR_NOT_FOUND)
-			return plog_fail_midway(l, e);
-	}
+	if ((e = remove_swaps(l, l->exchange_base)))
+		return plog_fail_midway(l, e);
 	return plog_fail(l, sync_names(l));
 }
 

@@ -42,7 +42,8 @@ static enum err read_names(struct open_job *j, struct plog_names *names)
 		return e;
 	plog_names_free(names);
 	e = journal_replay_log(env, dir->path, j->p->dir_name);
-	return e ? e : plog_names_read(env, j->path, names);
+	j->has_journal_gap |= e == ERR_CORRUPT;
+	return e && e != ERR_CORRUPT ? e : plog_names_read(env, j->path, names);
 }
 
 void partition_load(struct job *job)
@@ -96,7 +97,7 @@ static enum err complete_producers(struct open_job *j)
 		producers_clear(&p->producers);
 		p->doubts_producers = true;
 	}
-	if ((e = aborts_cut(j->job.home, j->path, j->log, &p->aborted, &p->aborts_saved)))
+	if ((e = aborts_cut(j->job.home, j->path, j->log, &p->aborted, &p->abort_files)))
 		return e;
 	e = partition_rebuild_now(p, j->log);
 	return plog_is_shortage(e) ? ERR_OK : e; /* retried before the first append */
@@ -139,6 +140,8 @@ static enum err load(struct open_job *j, struct plog_names *names)
 		j->options.replay_from = i64_min(j->options.replay_from, j->options.recovery_point);
 	if ((e = plog_open(env, &j->options, &j->log, &j->recovery)) || (e = learn_epochs_again(j)))
 		return e;
+	if (j->has_journal_gap && j->recovery.corrupt_offset < 0)
+		j->recovery.corrupt_offset = plog_end(j->log);
 	epoch_cache_truncate_end(&j->p->epochs, plog_end(j->log));
 	epoch_cache_truncate_start(&j->p->epochs, plog_start(j->log));
 	/* Of an empty log only the file speaks, which a full disk may have kept from being written:

@@ -29,6 +29,7 @@ struct open_job {
 	enum err err;
 	enum err producers_err; /* the log is open all the same, so nothing is retried */
 	uint32_t epochs_loaded; /* version of the epochs as the file has them */
+	bool has_journal_gap;   /* found by a replay that a full disk had put off */
 	bool is_learning;       /* from batches */
 	struct uuid stray_id;   /* for a directory that does not say whose it is */
 	int64_t snapshot;       /* offset of the producer snapshot that was loaded; -1 */

@@ -2,16 +2,17 @@
 #include "broker/log/format/txn_index.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "broker/log/format/small_file.h"
 #include "common/base/endian.h"
 #include "common/base/log.h"
 
 #define FILE_MAX ((size_t)1 << 30)
-#define NAME_MAX_N 40
+#define NAME_MAX_N 48
 #define SUFFIX ".txnindex"
 
-static enum err read_one(struct env *, const char *dir, int64_t base, struct aborted_txn **v,
+static enum err read_one(struct env *, const char *dir, const char *name, struct aborted_txn **v,
 			 int32_t *n);
 static enum err write_one(struct env *, const char *dir, const struct txn_index_row *, int32_t n,
 			  bool *was_current);
@@ -73,37 +74,53 @@ void txn_index_entry(const struct aborted_txn *t, uint8_t out[TXN_INDEX_ROW_BYTE
 	store_be64(out + 26, (uint64_t)t->last_stable);
 }
 
+static int compare_markers(const void *a, const void *b)
+{
+	const struct aborted_txn *x = a, *y = b;
+
+	return (x->last_offset > y->last_offset) - (x->last_offset < y->last_offset);
+}
+
+/* A kill during an exchange of segments (segment_swap.h) may leave rows only in a .swap file. */
 enum err txn_index_read(struct env *env, const char *dir, const struct plog_names *names,
 			struct aborted_txn **v, int32_t *n)
 {
 	enum err e = ERR_OK, worst = ERR_OK;
+	bool has_swap = false;
 
 	*v = NULL;
 	*n = 0;
 	for (int32_t i = 0; !e && i < names->n; i++) {
-		if (!found_is(&names->v[i], SUFFIX))
+		const struct found *f = &names->v[i];
+		bool is_swap = found_is(f, SUFFIX ".swap");
+		char name[NAME_MAX_N];
+
+		if (!is_swap && !found_is(f, SUFFIX))
 			continue;
-		e = read_one(env, dir, names->v[i].base, v, n);
+		has_swap |= is_swap;
+		snprintf(name, sizeof(name), "%020lld%s", (long long)f->base, f->suffix);
+		e = read_one(env, dir, name, v, n);
 		if (e != ERR_CORRUPT)
 			continue;
 		log_warn("log", "an index of aborted transactions is damaged", F_Z("dir", dir),
-			 F_I64("segment", names->v[i].base));
+			 F_I64("segment", f->base));
 		worst = e;
 		e = ERR_OK;
 	}
+	if (has_swap && *n > 0)
+		qsort(*v, (size_t)*n, sizeof(**v), compare_markers);
 	return e ? e : worst;
 }
 
-static enum err read_one(struct env *env, const char *dir, int64_t base, struct aborted_txn **v,
+static enum err read_one(struct env *env, const char *dir, const char *name, struct aborted_txn **v,
 			 int32_t *n)
 {
 	struct aborted_txn *rows;
-	char name[NAME_MAX_N], *at;
+	char *at;
 	int32_t more;
 	size_t size;
 	enum err e;
 
-	name_of(name, base);
 	if ((e = small_file_read(env, dir, name, FILE_MAX, &at, &size)))
 		return e == ERR_NOT_FOUND ? ERR_OK : e;
 	e = txn_index_decode((const uint8_t *)at, size, &rows, &more);
@@ -140,6 +157,38 @@ enum err txn_index_decode(const uint8_t *at, size_t size, struct aborted_txn **v
 		(*v)[(*n)++] = t;
 	}
 	return ERR_OK;
+}
+
+/* A damaged file stays as it is: a start notices it, and replays all markers. */
+static enum err drop_rows(struct env *env, const char *dir, const char *name, int64_t end)
+{
+	struct aborted_txn *rows;
+	int32_t n, n_kept;
+	size_t size;
+	char *at;
+	enum err e = small_file_read(env, dir, name, FILE_MAX, &at, &size);
+
+	if (e)
+		return e == ERR_NOT_FOUND ? ERR_OK : e;
+	if (txn_index_decode((const uint8_t *)at, size, &rows, &n) == ERR_OK &&
+	    (n_kept = aborted_txn_from(rows, n, end)) < n)
+		e = n_kept > 0 ? small_file_write(env, dir, name, at,
+						  (size_t)n_kept * TXN_INDEX_ROW_BYTES)
+			       : small_file_remove(env, dir, name);
+	mem_free(rows);
+	mem_free(at);
+	return e;
+}
+
+/* It syncs also if no row is dropped: an earlier attempt may have failed at the sync. */
+enum err txn_index_truncate(struct env *env, const char *dir, int64_t segment, int64_t end)
+{
+	char name[NAME_MAX_N];
+	enum err e;
+
+	name_of(name, segment);
+	e = drop_rows(env, dir, name, end);
+	return e ? e : env->files->sync_dir(env, dir);
 }
 
 enum err txn_index_remove(struct env *env, const char *dir, int64_t segment)

@@ -20,10 +20,12 @@ struct txn_index_row {
  * written, because closing a log names all, and each write takes two syncs. */
 must_check enum err txn_index_write(struct env *, const char *dir, const struct txn_index_row *,
 				    int32_t n);
-/* Those of all segments, ascending by marker; *v is the caller's.  What is damaged is passed over
- * and logged: ERR_CORRUPT when there was any. */
+/* The rows of all segments, ascending by marker; an interrupted exchange may repeat some.  *v is
+ * the caller's.  A damaged file is logged and skipped, and the result is then ERR_CORRUPT. */
 must_check enum err txn_index_read(struct env *, const char *dir, const struct plog_names *,
 				   struct aborted_txn **v, int32_t *n);
 must_check enum err txn_index_decode(const uint8_t *at, size_t size, struct aborted_txn **v,
 				     int32_t *n);
+/* Drops a segment's rows with a marker at or above `end`.  No failure or crash loses the others. */
+must_check enum err txn_index_truncate(struct env *, const char *dir, int64_t segment, int64_t end);
 must_check enum err txn_index_remove(struct env *, const char *dir, int64_t segment);

@@ -237,5 +237,6 @@ enum err journal_replay_log(struct env *env, const char *root, const char *name)
 	if (e && e != ERR_NOT_FOUND)
 		return e;
 	snprintf(dir, sizeof(dir), "%s/%s", root, name);
-	return plog_remove_journal_id(env, dir);
+	e = plog_remove_journal_id(env, dir);
+	return !e && r.has_gap ? ERR_CORRUPT : e;
 }

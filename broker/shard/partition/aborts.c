@@ -26,28 +26,21 @@ void aborts_note(struct aborted *aborted, const struct producers *producers,
 						    .last_stable = stable });
 }
 
-/* The segment that the log ends in now is written to again: its file must not know of what was cut.
- */
+/* Other records will take the offsets that were cut, and a row left in the file would abort them.
+ * Later segments have lost their files already. */
 enum err aborts_cut(struct env *env, const char *dir, const struct plog *log,
-		    struct aborted *aborted, int64_t *saved)
+		    struct aborted *aborted, struct abort_files *files)
 {
 	int64_t end = plog_end(log);
-	struct txn_index_row *v;
-	int32_t from, before = aborted->n;
 	enum err e;
 
+	files->may_exceed_log |= aborted_from(aborted, end) < aborted->n;
+	files->saved_to = i64_min(files->saved_to, end);
 	aborted_cut(aborted, end);
-	if (aborted->n == before || *saved <= end) {
-		*saved = i64_min(*saved, end); /* others will come there */
+	if (!files->may_exceed_log)
 		return ERR_OK;
-	}
-	*saved = plog_segment_base(log, end);
-	if ((e = txn_index_remove(env, dir, *saved)))
-		return e;
-	from = aborted_from(aborted, *saved);
-	v = rows_of(aborted, log, from, aborted->n);
-	e = txn_index_write(env, dir, v, aborted->n - from);
-	mem_free(v);
+	e = txn_index_truncate(env, dir, plog_segment_base(log, end), end);
+	files->may_exceed_log = e != ERR_OK;
 	return e;
 }
 
@@ -58,7 +51,7 @@ void aborts_raise_start(struct partition *p, int64_t start)
 
 struct txn_index_row *aborts_unsaved(const struct partition *p, int64_t upto, int32_t *n)
 {
-	int32_t from = aborted_from(&p->aborted, p->aborts_saved);
+	int32_t from = aborted_from(&p->aborted, p->abort_files.saved_to);
 	int32_t to = aborted_from(&p->aborted, upto);
 
 	*n = 0;
@@ -89,19 +82,20 @@ static struct txn_index_row *rows_of(const struct aborted *a, const struct plog 
 
 void aborts_saved(struct partition *p, int64_t upto)
 {
-	p->aborts_saved = i64_max(p->aborts_saved, upto);
+	p->abort_files.saved_to = i64_max(p->abort_files.saved_to, upto);
 }
 
 int64_t aborts_told_to(const struct partition *p)
 {
 	int64_t to = INT64_MAX;
 
-	for (int32_t i = aborted_from(&p->aborted, p->aborts_saved); i < p->aborted.n; i++)
+	for (int32_t i = aborted_from(&p->aborted, p->abort_files.saved_to); i < p->aborted.n; i++)
 		to = i64_min(to, p->aborted.v[i].first_offset);
 	return to;
 }
 
-/* Behind the snapshot the markers are replayed. */
+/* Above the snapshot the markers are replayed.  A row there may be left from a truncation that a
+ * kill has interrupted. */
 enum err aborts_load(struct env *env, struct partition *p, const char *dir,
 		     const struct plog_names *names, int64_t upto)
 {
@@ -111,7 +105,9 @@ enum err aborts_load(struct env *env, struct partition *p, const char *dir,
 
 	for (int32_t i = 0; i < n && v[i].last_offset < upto; i++)
 		aborted_add(&p->aborted, &v[i]);
+	for (int32_t i = 0; i < n; i++)
+		p->abort_files.may_exceed_log |= v[i].last_offset >= upto;
 	mem_free(v);
-	p->aborts_saved = i64_max(upto, 0);
+	p->abort_files.saved_to = i64_max(upto, 0);
 	return e;
 }

@@ -10,11 +10,17 @@
 struct partition;
 struct plog;
 
+struct abort_files {
+	int64_t saved_to;    /* all rows with a marker below it are in their files */
+	bool may_exceed_log; /* the active segment's file may have rows at or above the log's end */
+};
+
 /* Before the producers take note of a batch. */
 void aborts_note(struct aborted *, const struct producers *, const struct producer_append *);
-/* From a job, after a truncation of the log in `dir`.  *saved is as partition.aborts_saved. */
+/* From a job, after a truncation of the log in `dir`, and at a start.  After an error it must be
+ * repeated before the log grows. */
 must_check enum err aborts_cut(struct env *, const char *dir, const struct plog *, struct aborted *,
-			       int64_t *saved);
+			       struct abort_files *);
 void aborts_raise_start(struct partition *, int64_t start);
 
 /* Those below `upto` that are not saved yet, with all of their segments; heap.  *n may be 0. */

@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+#define FIRST_TXN_INDEX KIT_DIR "/00000000000000000000.txnindex"
+
 /* A round up to its first exchange. */
 static struct compaction *prepare(struct ck *c)
 {
@@ -57,6 +59,34 @@ TEST(a_truncation_undoes_an_exchange_wherever_it_cuts)
 {
 	truncate_meanwhile(false);
 	truncate_meanwhile(true);
+}
+
+/* A start may discard the new segment or finish the exchange, but must keep an index of aborted
+ * transactions either way. */
+TEST(a_kill_at_any_call_of_an_undo_keeps_the_aborted_transactions)
+{
+	enum err e = ERR_IO;
+
+	for (int64_t calls = 0; e && calls < 100; calls++) {
+		struct ck c;
+		struct compaction *round = prepare(&c);
+		const uint8_t *at;
+		int64_t n;
+
+		fakefs_put(&c.kit.fs, FIRST_TXN_INDEX, "rows", 4);
+		fakefs_put(&c.kit.fs, FIRST_TXN_INDEX ".cleaned", "rows", 4);
+		EXPECT_OK(plog_exchange_begin(c.kit.l, compaction_exchange(round)));
+		c.kit.fs.fail_after = calls;
+		e = plog_truncate(c.kit.l, plog_end(c.kit.l) - 1);
+		compaction_free(round);
+		kit_crash(&c.kit);
+		c.kit.fs.fail_after = -1;
+		EXPECT_OK(kit_open(&c.kit));
+		if (!fakefs_get(&c.kit.fs, FIRST_TXN_INDEX, &at, &n))
+			FAIL("the index is gone after a kill at call %lld", (long long)calls);
+		ck_fini(&c);
+	}
+	EXPECT_OK(e);
 }
 
 TEST(after_its_switch_an_exchange_is_read_and_a_truncation_ends_it)

@@ -488,6 +488,20 @@ TEST(a_full_disk_puts_the_replay_off)
 	free_rig(&r);
 }
 
+TEST(a_replay_that_was_put_off_reports_its_gap)
+{
+	struct rig r;
+
+	start_enrolled(&r);
+	for (int i = 0; i < 3; i++)
+		EXPECT(append_journaled(&r));
+	kill_rig(&r);
+	fakefs_put(&r.k.fs, FIRST_SEGMENT, "", 0);
+	zero_frame(&r, 1);
+	EXPECT_EQ(journal_replay_log(&r.k.fs.env, ROOT, "t-0"), ERR_CORRUPT);
+	free_rig(&r);
+}
+
 TEST(a_journal_that_does_not_fit_leaves_no_file)
 {
 	const uint8_t *at;
