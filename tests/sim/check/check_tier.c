@@ -200,6 +200,8 @@ static const char *find_cleanup(const struct cluster *c, const struct sim_topic 
 		    p->replica.log_start < r->end)
 			return "local.retention.ms is not enforced";
 	}
+	if (r->upload_id) /* a new leader would make garbage of it after the clocks' last leap */
+		return "an upload is neither committed nor abandoned";
 	return check_is_described(c, r) ? NULL : "the newest index does not describe it";
 }
 
