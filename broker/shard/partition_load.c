@@ -41,9 +41,8 @@ static enum err read_names(struct open_job *j, struct plog_names *names)
 	if (e || !dir->has_old_journal || !names->has_journal_id)
 		return e;
 	plog_names_free(names);
-	e = journal_replay_log(env, dir->path, j->p->dir_name);
-	j->has_journal_gap |= e == ERR_CORRUPT;
-	return e && e != ERR_CORRUPT ? e : plog_names_read(env, j->path, names);
+	e = journal_replay_log(env, dir->path, j->p->dir_name, &j->has_journal_gap);
+	return e ? e : plog_names_read(env, j->path, names);
 }
 
 void partition_load(struct job *job)
@@ -97,8 +96,9 @@ static enum err complete_producers(struct open_job *j)
 		producers_clear(&p->producers);
 		p->doubts_producers = true;
 	}
-	if ((e = aborts_cut(j->job.home, j->path, j->log, &p->aborted, &p->abort_files)))
-		return e;
+	/* A kill has interrupted a truncation, or a power loss has taken the log's end. */
+	p->doubts_producers |= j->last_abort >= plog_end(j->log);
+	aborts_cut(p, plog_end(j->log));
 	e = partition_rebuild_now(p, j->log);
 	return plog_is_shortage(e) ? ERR_OK : e; /* retried before the first append */
 }
@@ -123,7 +123,8 @@ static enum err load(struct open_job *j, struct plog_names *names)
 	if ((e = persist_load_producers(env, &j->p->producers, j->path, names, INT64_MAX,
 					&j->snapshot)))
 		return e;
-	if ((e = aborts_load(env, j->p, j->path, names, j->snapshot)) == ERR_CORRUPT) {
+	e = aborts_load(env, j->p, j->path, names, j->snapshot, &j->last_abort);
+	if (e == ERR_CORRUPT) {
 		j->snapshot = -1; /* its markers tell the same */
 		producers_clear(&j->p->producers);
 		aborted_cut(&j->p->aborted, 0);

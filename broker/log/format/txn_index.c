@@ -160,35 +160,38 @@ enum err txn_index_decode(const uint8_t *at, size_t size, struct aborted_txn **v
 }
 
 /* A damaged file stays as it is: a start notices it, and replays all markers. */
-static enum err drop_rows(struct env *env, const char *dir, const char *name, int64_t end)
+static enum err truncate_one(struct env *env, const char *dir, int64_t base, int64_t end)
 {
 	struct aborted_txn *rows;
+	char name[NAME_MAX_N], *at;
 	int32_t n, n_kept;
 	size_t size;
-	char *at;
-	enum err e = small_file_read(env, dir, name, FILE_MAX, &at, &size);
+	enum err e;
 
-	if (e)
+	name_of(name, base);
+	if ((e = small_file_read(env, dir, name, FILE_MAX, &at, &size)))
 		return e == ERR_NOT_FOUND ? ERR_OK : e;
-	if (txn_index_decode((const uint8_t *)at, size, &rows, &n) == ERR_OK &&
-	    (n_kept = aborted_txn_from(rows, n, end)) < n)
-		e = n_kept > 0 ? small_file_write(env, dir, name, at,
-						  (size_t)n_kept * TXN_INDEX_ROW_BYTES)
-			       : small_file_remove(env, dir, name);
+	n_kept = txn_index_decode((const uint8_t *)at, size, &rows, &n)
+			 ? n
+			 : aborted_txn_from(rows, n, end);
+	if (n_kept > 0 && n_kept < n)
+		e = small_file_write(env, dir, name, at, (size_t)n_kept * TXN_INDEX_ROW_BYTES);
+	else if (n_kept < n && !(e = small_file_remove(env, dir, name)))
+		e = env->files->sync_dir(env, dir);
 	mem_free(rows);
 	mem_free(at);
 	return e;
 }
 
-/* It syncs also if no row is dropped: an earlier attempt may have failed at the sync. */
-enum err txn_index_truncate(struct env *env, const char *dir, int64_t segment, int64_t end)
+enum err txn_index_truncate(struct env *env, const char *dir, const struct plog_names *names,
+			    int64_t from_segment, int64_t end)
 {
-	char name[NAME_MAX_N];
-	enum err e;
+	enum err e = ERR_OK;
 
-	name_of(name, segment);
-	e = drop_rows(env, dir, name, end);
-	return e ? e : env->files->sync_dir(env, dir);
+	for (int32_t i = names->n - 1; !e && i >= 0 && names->v[i].base >= from_segment; i--)
+		if (found_is(&names->v[i], SUFFIX))
+			e = truncate_one(env, dir, names->v[i].base, end);
+	return e;
 }
 
 enum err txn_index_remove(struct env *env, const char *dir, int64_t segment)

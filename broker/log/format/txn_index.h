@@ -26,6 +26,8 @@ must_check enum err txn_index_read(struct env *, const char *dir, const struct p
 				   struct aborted_txn **v, int32_t *n);
 must_check enum err txn_index_decode(const uint8_t *at, size_t size, struct aborted_txn **v,
 				     int32_t *n);
-/* Drops a segment's rows with a marker at or above `end`.  No failure or crash loses the others. */
-must_check enum err txn_index_truncate(struct env *, const char *dir, int64_t segment, int64_t end);
+/* Drops the rows with a marker at or above `end`, in the files of `from_segment` and later ones.
+ * No failure or crash loses another row. */
+must_check enum err txn_index_truncate(struct env *, const char *dir, const struct plog_names *,
+				       int64_t from_segment, int64_t end);
 must_check enum err txn_index_remove(struct env *, const char *dir, int64_t segment);

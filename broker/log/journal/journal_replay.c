@@ -227,16 +227,16 @@ enum err journal_recover(struct env *env, const char *root)
 	return r.has_gap || is_damaged ? ERR_CORRUPT : ERR_OK;
 }
 
-enum err journal_replay_log(struct env *env, const char *root, const char *name)
+enum err journal_replay_log(struct env *env, const char *root, const char *name, bool *has_gap)
 {
 	struct journal_replay r = { .env = env, .root = root, .only = name };
 	char dir[SMALL_PATH_MAX];
 	enum err e = replay_file(&r);
 
 	MARK(journal_replayed_late);
+	*has_gap |= r.has_gap;
 	if (e && e != ERR_NOT_FOUND)
 		return e;
 	snprintf(dir, sizeof(dir), "%s/%s", root, name);
-	e = plog_remove_journal_id(env, dir);
-	return !e && r.has_gap ? ERR_CORRUPT : e;
+	return plog_remove_journal_id(env, dir);
 }

@@ -11,6 +11,7 @@
  * id needs journal_replay_log before it is opened.  ERR_CORRUPT: all intact entries were
  * replayed, but logs may lack records; the run marker says so, too. */
 must_check enum err journal_recover(struct env *, const char *root);
-/* Replays the entries of one partition directory, and removes its journal id.  ERR_CORRUPT: that is
- * done, but the log lacks records. */
-must_check enum err journal_replay_log(struct env *, const char *root, const char *name);
+/* Replays the entries of one partition directory, and removes its journal id.  If the log
+ * lacks records, *has_gap is set, also with an error: a retry may not find the gap again. */
+must_check enum err journal_replay_log(struct env *, const char *root, const char *name,
+				       bool *has_gap);

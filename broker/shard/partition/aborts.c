@@ -26,22 +26,10 @@ void aborts_note(struct aborted *aborted, const struct producers *producers,
 						    .last_stable = stable });
 }
 
-/* Other records will take the offsets that were cut, and a row left in the file would abort them.
- * Later segments have lost their files already. */
-enum err aborts_cut(struct env *env, const char *dir, const struct plog *log,
-		    struct aborted *aborted, struct abort_files *files)
+void aborts_cut(struct partition *p, int64_t end)
 {
-	int64_t end = plog_end(log);
-	enum err e;
-
-	files->may_exceed_log |= aborted_from(aborted, end) < aborted->n;
-	files->saved_to = i64_min(files->saved_to, end);
-	aborted_cut(aborted, end);
-	if (!files->may_exceed_log)
-		return ERR_OK;
-	e = txn_index_truncate(env, dir, plog_segment_base(log, end), end);
-	files->may_exceed_log = e != ERR_OK;
-	return e;
+	aborted_cut(&p->aborted, end);
+	p->aborts_saved = i64_min(p->aborts_saved, end);
 }
 
 void aborts_raise_start(struct partition *p, int64_t start)
@@ -51,7 +39,7 @@ void aborts_raise_start(struct partition *p, int64_t start)
 
 struct txn_index_row *aborts_unsaved(const struct partition *p, int64_t upto, int32_t *n)
 {
-	int32_t from = aborted_from(&p->aborted, p->abort_files.saved_to);
+	int32_t from = aborted_from(&p->aborted, p->aborts_saved);
 	int32_t to = aborted_from(&p->aborted, upto);
 
 	*n = 0;
@@ -82,22 +70,21 @@ static struct txn_index_row *rows_of(const struct aborted *a, const struct plog 
 
 void aborts_saved(struct partition *p, int64_t upto)
 {
-	p->abort_files.saved_to = i64_max(p->abort_files.saved_to, upto);
+	p->aborts_saved = i64_max(p->aborts_saved, upto);
 }
 
 int64_t aborts_told_to(const struct partition *p)
 {
 	int64_t to = INT64_MAX;
 
-	for (int32_t i = aborted_from(&p->aborted, p->abort_files.saved_to); i < p->aborted.n; i++)
+	for (int32_t i = aborted_from(&p->aborted, p->aborts_saved); i < p->aborted.n; i++)
 		to = i64_min(to, p->aborted.v[i].first_offset);
 	return to;
 }
 
-/* Above the snapshot the markers are replayed.  A row there may be left from a truncation that a
- * kill has interrupted. */
+/* Behind the snapshot the markers are replayed. */
 enum err aborts_load(struct env *env, struct partition *p, const char *dir,
-		     const struct plog_names *names, int64_t upto)
+		     const struct plog_names *names, int64_t upto, int64_t *last_marker)
 {
 	struct aborted_txn *v;
 	int32_t n;
@@ -105,9 +92,10 @@ enum err aborts_load(struct env *env, struct partition *p, const char *dir,
 
 	for (int32_t i = 0; i < n && v[i].last_offset < upto; i++)
 		aborted_add(&p->aborted, &v[i]);
+	*last_marker = -1;
 	for (int32_t i = 0; i < n; i++)
-		p->abort_files.may_exceed_log |= v[i].last_offset >= upto;
+		*last_marker = i64_max(*last_marker, v[i].last_offset);
 	mem_free(v);
-	p->abort_files.saved_to = i64_max(upto, 0);
+	p->aborts_saved = i64_max(upto, 0);
 	return e;
 }

@@ -10,17 +10,10 @@
 struct partition;
 struct plog;
 
-struct abort_files {
-	int64_t saved_to;    /* all rows with a marker below it are in their files */
-	bool may_exceed_log; /* the active segment's file may have rows at or above the log's end */
-};
-
 /* Before the producers take note of a batch. */
 void aborts_note(struct aborted *, const struct producers *, const struct producer_append *);
-/* From a job, after a truncation of the log in `dir`, and at a start.  After an error it must be
- * repeated before the log grows. */
-must_check enum err aborts_cut(struct env *, const char *dir, const struct plog *, struct aborted *,
-			       struct abort_files *);
+/* After a truncation.  The files follow in the rebuild (partition_rebuild.h). */
+void aborts_cut(struct partition *, int64_t end);
 void aborts_raise_start(struct partition *, int64_t start);
 
 /* Those below `upto` that are not saved yet, with all of their segments; heap.  *n may be 0. */
@@ -30,6 +23,7 @@ struct txn_index_row *aborts_all(const struct partition *, const struct plog *co
 void aborts_saved(struct partition *, int64_t upto);
 /* The files tell of every one below. */
 int64_t aborts_told_to(const struct partition *);
-/* From a job: what is known below the snapshot at `upto`. */
+/* From a job: loads the rows below the snapshot at `upto`.  *last_marker is the highest of all rows
+ * in the files, or -1. */
 must_check enum err aborts_load(struct env *, struct partition *, const char *dir,
-				const struct plog_names *, int64_t upto);
+				const struct plog_names *, int64_t upto, int64_t *last_marker);

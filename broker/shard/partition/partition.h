@@ -17,7 +17,6 @@
 #include "broker/core/partition/replica.h"
 #include "broker/core/quota/copy_rate.h"
 #include "broker/log/log.h"
-#include "broker/shard/partition/aborts.h"
 #include "broker/shard/partition/append_queue.h"
 #include "broker/shard/partition/copy_state.h"
 #include "broker/shard/partition/suspects.h"
@@ -134,8 +133,8 @@ struct partition {
 	struct epoch_cache epochs;
 	struct producers producers;
 	struct producer_sync sync;
-	struct aborted aborted;
-	struct abort_files abort_files;
+	struct aborted aborted;  /* aborts.h */
+	int64_t aborts_saved;    /* those with a marker below are in their files */
 	uint32_t epochs_saved; /* version on disk */
 	uint32_t epochs_deferred; /* version that adds to it only an epoch without records */
 	bool is_saving_epochs;

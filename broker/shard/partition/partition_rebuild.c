@@ -67,11 +67,21 @@ void rebuild_begin(struct rebuild *r, const struct partition *p)
 	partition_path(p, r->dir);
 }
 
-/* Snapshots above the new end speak of records that are gone: dropped before anything is loaded.
- * Records that were deleted from the front are replayed as long as they lie there.  Where some are
- * missing behind the snapshot nothing is known of any producer: what is known of before would be
- * old, and a producer that goes on would be refused for ever.  What compaction took away is another
- * matter: the last sequence of each stays. */
+/* Other records will take the offsets that were cut, and a row left in an index would abort them.
+ * Nothing is appended until a rebuild has succeeded. */
+static enum err truncate_files(struct rebuild *r, struct plog *log, struct plog_names *names)
+{
+	enum err e = producer_file_drop_above(r->env, r->dir, r->end);
+
+	if (e || (e = plog_names_read(r->env, r->dir, names)))
+		return e;
+	return txn_index_truncate(r->env, r->dir, names, plog_segment_base(log, r->end - 1),
+				  r->end);
+}
+
+/* Records that were deleted from the front are replayed as long as their segment exists.  After a
+ * gap behind the snapshot, all producers are forgotten: their state would be outdated, and one that
+ * continues would be refused for ever.  Compaction's gaps keep each producer's last sequence. */
 enum err rebuild_work(struct rebuild *r, struct plog *log)
 {
 	struct plog_names names = { 0 };
@@ -79,8 +89,7 @@ enum err rebuild_work(struct rebuild *r, struct plog *log)
 
 	r->end = plog_end(log);
 	r->has_holes = plog_has_holes(log);
-	if (!(e = producer_file_drop_above(r->env, r->dir, r->end)))
-		e = plog_names_read(r->env, r->dir, &names);
+	e = truncate_files(r, log, &names);
 	if (!e || e == ERR_NOT_FOUND)
 		e = persist_load_producers(r->env, &r->producers, r->dir, &names, r->end, &r->next);
 	plog_names_free(&names);

@@ -12,8 +12,6 @@
 
 struct truncation {
 	struct rebuild rebuild;
-	struct aborted aborted; /* a copy of the partition's */
-	struct abort_files abort_files;
 	bool admits_append;
 	/* The job's progress. */
 	bool has_dropped_snapshots, is_restarted;
@@ -27,9 +25,6 @@ struct truncation *truncation_begin(const struct partition *p)
 	struct truncation *t = mem_alloc(sizeof(*t));
 
 	rebuild_begin(&t->rebuild, p);
-	for (int32_t i = 0; i < p->aborted.n; i++)
-		aborted_add(&t->aborted, &p->aborted.v[i]);
-	t->abort_files = p->abort_files;
 	t->admits_append = space_admits_append(p);
 	t->end = -1;
 	return t;
@@ -43,8 +38,6 @@ enum err partition_truncate(struct truncation *t, struct plog *log, int64_t offs
 		return e;
 	t->end = plog_end(log);
 	t->rebuild.is_complete = false; /* a job may truncate twice */
-	if ((e = aborts_cut(t->rebuild.env, t->rebuild.dir, log, &t->aborted, &t->abort_files)))
-		return e;
 	e = rebuild_work(&t->rebuild, log);
 	return plog_is_shortage(e) ? ERR_OK : e; /* the log is cut, and with that right */
 }
@@ -61,7 +54,6 @@ enum err partition_restart(struct truncation *t, struct plog *log, int64_t offse
 		return e;
 	t->is_restarted = true;
 	t->end = offset;
-	t->abort_files = (struct abort_files){ 0 };
 	return ERR_OK;
 }
 
@@ -112,8 +104,7 @@ void truncation_end(struct truncation *t, struct partition *p)
 	p->lacks_producers |= t->has_dropped_snapshots;
 	if (t->end >= 0) {
 		epoch_cache_truncate_end(&p->epochs, gone_from);
-		aborted_cut(&p->aborted, gone_from);
-		p->abort_files = t->abort_files;
+		aborts_cut(p, gone_from);
 		p->doubts_producers = !t->is_restarted;
 	}
 	if (t->is_restarted) {
@@ -127,7 +118,6 @@ void truncation_end(struct truncation *t, struct partition *p)
 		if (t->batch.at)
 			note_append(p, t);
 	}
-	aborted_fini(&t->aborted);
 	mem_free(t);
 }
 

@@ -1,8 +1,9 @@
 /* An update of small files fails at each of its calls.  Nothing that was durable is lost, and the
  * retry does the remaining steps instead of taking the update for done. */
 #include "broker/log/append.h"
+#include "broker/log/format/txn_index.h"
 #include "broker/log/start_marker.h"
-#include "broker/shard/partition/aborts.h"
+#include "broker/shard/partition/partition_rebuild.h"
 #include "tests/lib/test.h"
 #include "tests/unit/log/logkit.h"
 
@@ -21,16 +22,14 @@ static void open_log(struct kit *k, uint64_t seed)
 }
 
 /* Row i has its marker at offset i + 1. */
-static void save_aborts(struct kit *k, struct aborted *aborted)
+static void save_aborts(struct kit *k)
 {
 	struct txn_index_row rows[N_ABORTS];
 
-	for (int i = 0; i < N_ABORTS; i++) {
+	for (int i = 0; i < N_ABORTS; i++)
 		rows[i] = (struct txn_index_row){
 			.txn = { .producer_id = i, .first_offset = i, .last_offset = i + 1 }
 		};
-		aborted_add(aborted, &rows[i].txn);
-	}
 	EXPECT_OK(txn_index_write(&k->fs.env, KIT_DIR, rows, N_ABORTS));
 }
 
@@ -47,49 +46,62 @@ static int32_t count_saved_aborts(struct kit *k)
 	return n;
 }
 
-TEST(a_failed_truncation_of_aborts_keeps_the_earlier_rows_and_is_retried)
+static int64_t get_wall_ms(struct env *env)
 {
-	enum err e = ERR_IO;
+	(void)env;
+	return 1;
+}
 
-	for (int64_t calls = 0; e && calls < CALLS_MAX; calls++) {
-		struct abort_files files = { .saved_to = N_ABORTS + 1 };
-		struct aborted aborted = { 0 };
+/* As after each truncation. */
+static enum err rebuild_producers(struct kit *k)
+{
+	static const struct env_ops ops = { .wall_ms = get_wall_ms };
+	struct rebuild r = { .env = &k->fs.env, .next = -1, .dir = KIT_DIR };
+	enum err e;
+
+	k->fs.env.ops = &ops;
+	producers_init(&r.producers, 1);
+	e = rebuild_work(&r, k->l);
+	producers_fini(&r.producers);
+	aborted_fini(&r.aborted);
+	return e;
+}
+
+TEST(a_rebuild_without_descriptors_keeps_the_earlier_aborts_and_is_retried)
+{
+	enum err e = ERR_NOFILES;
+
+	for (int64_t opens = 0; e && opens < CALLS_MAX; opens++) {
 		struct kit k;
 
 		open_log(&k, 1);
-		save_aborts(&k, &aborted);
+		save_aborts(&k);
 		EXPECT_OK(plog_truncate(k.l, 3));
-		k.fs.fail_after = calls;
-		e = aborts_cut(&k.fs.env, KIT_DIR, k.l, &aborted, &files);
-		k.fs.fail_after = -1;
+		k.fs.opens_left = opens;
+		e = rebuild_producers(&k);
+		k.fs.opens_left = -1;
+		EXPECT(!e || e == ERR_NOFILES);
 		EXPECT(count_saved_aborts(&k) >= 2);
-		EXPECT_OK(aborts_cut(&k.fs.env, KIT_DIR, k.l, &aborted, &files));
-		EXPECT_EQ(k.fs.changes.n, 0); /* names that a power loss may undo */
+		EXPECT_OK(rebuild_producers(&k));
 		EXPECT_EQ(count_saved_aborts(&k), 2);
-		aborted_fini(&aborted);
 		kit_fini(&k);
 	}
 	EXPECT_OK(e);
 }
 
-/* With saved_to 0, the index was written and the snapshot after it was not. */
 TEST(each_of_several_truncations_removes_its_aborts_from_the_file)
 {
-	for (int64_t saved_to = 0; saved_to <= N_ABORTS + 1; saved_to++) {
-		struct abort_files files = { .saved_to = saved_to };
-		struct aborted aborted = { 0 };
-		struct kit k;
+	struct kit k;
 
-		open_log(&k, 1);
-		save_aborts(&k, &aborted);
-		for (int64_t end = N_ABORTS; end > 0; end--) {
-			EXPECT_OK(plog_truncate(k.l, end));
-			EXPECT_OK(aborts_cut(&k.fs.env, KIT_DIR, k.l, &aborted, &files));
-			EXPECT_EQ(count_saved_aborts(&k), end - 1);
-		}
-		aborted_fini(&aborted);
-		kit_fini(&k);
+	open_log(&k, 1);
+	save_aborts(&k);
+	for (int64_t end = N_ABORTS; end > 0; end--) {
+		EXPECT_OK(plog_truncate(k.l, end));
+		EXPECT_OK(rebuild_producers(&k));
+		EXPECT_EQ(count_saved_aborts(&k), end - 1);
+		EXPECT_EQ(k.fs.changes.n, 0); /* names that a power loss may undo */
 	}
+	kit_fini(&k);
 }
 
 /* While that file exists, a start ignores the log start in the checkpoint. */

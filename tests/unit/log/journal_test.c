@@ -474,15 +474,17 @@ TEST(a_second_crash_at_any_call_does_not_forget_the_damage)
 
 TEST(a_full_disk_puts_the_replay_off)
 {
+	bool has_gap = false;
 	struct rig r;
 
 	start_enrolled(&r);
 	(void)lose_journaled_bytes(&r);
 	r.k.fs.full_kinds = FAKE_WRITE;
 	EXPECT_EQ(journal_recover(&r.k.fs.env, ROOT), ERR_NOSPACE);
-	EXPECT_EQ(journal_replay_log(&r.k.fs.env, ROOT, "t-0"), ERR_NOSPACE);
+	EXPECT_EQ(journal_replay_log(&r.k.fs.env, ROOT, "t-0", &has_gap), ERR_NOSPACE);
 	r.k.fs.full_kinds = 0;
-	EXPECT_OK(journal_replay_log(&r.k.fs.env, ROOT, "t-0"));
+	EXPECT_OK(journal_replay_log(&r.k.fs.env, ROOT, "t-0", &has_gap));
+	EXPECT(!has_gap);
 	EXPECT_OK(kit_open(&r.k));
 	kit_check(&r.k, 0);
 	free_rig(&r);
@@ -490,6 +492,7 @@ TEST(a_full_disk_puts_the_replay_off)
 
 TEST(a_replay_that_was_put_off_reports_its_gap)
 {
+	bool has_gap = false;
 	struct rig r;
 
 	start_enrolled(&r);
@@ -498,7 +501,8 @@ TEST(a_replay_that_was_put_off_reports_its_gap)
 	kill_rig(&r);
 	fakefs_put(&r.k.fs, FIRST_SEGMENT, "", 0);
 	zero_frame(&r, 1);
-	EXPECT_EQ(journal_replay_log(&r.k.fs.env, ROOT, "t-0"), ERR_CORRUPT);
+	EXPECT_OK(journal_replay_log(&r.k.fs.env, ROOT, "t-0", &has_gap));
+	EXPECT(has_gap);
 	free_rig(&r);
 }
 
