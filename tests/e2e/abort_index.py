@@ -100,5 +100,24 @@ def an_interrupted_truncation_aborts_no_later_records():
         expect_eq(read_committed(c), ["first", "in its place", "second"], "the committed records")
 
 
+@test
+def trimmed_records_that_return_are_still_aborted():
+    with Cluster(1, CONF) as c:
+        c.create("t", rf=1, segment_bytes=SEGMENT_BYTES)
+        p = start_producer(c)
+        write_transaction(p, "aborted", False)
+        write_transaction(p, "first", True, LARGE)
+        c.weir("topics", "trim", "t", "--before", "2", "--yes")
+        roll_segment(c, p, "second")
+        wait_for(lambda: "second" in read_committed(c), 30, "the last marker")
+        c.kill(1)
+        directory = Path(c.log_dir(1, "t"))
+        for path in directory.parent / "log-start-offset-checkpoint", *directory.glob("*.start"):
+            path.unlink(missing_ok=True)
+        c.restart(1)
+        c.wait_leader("t")
+        expect_eq(read_committed(c), ["first", "second"], "the committed records")
+
+
 if __name__ == "__main__":
     main()

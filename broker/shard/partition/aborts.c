@@ -32,9 +32,10 @@ void aborts_cut(struct partition *p, int64_t end)
 	p->aborts_saved = i64_min(p->aborts_saved, end);
 }
 
-void aborts_raise_start(struct partition *p, int64_t start)
+/* Records below the log start return if its checkpoint is lost, so their rows must be written. */
+void aborts_drop_deleted(struct partition *p)
 {
-	aborted_raise_start(&p->aborted, start);
+	aborted_raise_start(&p->aborted, plog_segment_base(p->log, 0));
 }
 
 struct txn_index_row *aborts_unsaved(const struct partition *p, int64_t upto, int32_t *n)

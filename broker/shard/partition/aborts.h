@@ -14,7 +14,7 @@ struct plog;
 void aborts_note(struct aborted *, const struct producers *, const struct producer_append *);
 /* After a truncation.  The files follow in the rebuild (partition_rebuild.h). */
 void aborts_cut(struct partition *, int64_t end);
-void aborts_raise_start(struct partition *, int64_t start);
+void aborts_drop_deleted(struct partition *); /* those of segments that no longer exist */
 
 /* Those below `upto` that are not saved yet, with all of their segments; heap.  *n may be 0. */
 struct txn_index_row *aborts_unsaved(const struct partition *, int64_t upto, int32_t *n);

@@ -123,10 +123,10 @@ void truncation_end(struct truncation *t, struct partition *p)
 
 void partition_start_moved(struct partition *p)
 {
+	aborts_drop_deleted(p);
 	if (plog_start(p->log) == p->replica.log_start)
 		return;
 	epoch_cache_truncate_start(&p->epochs, plog_start(p->log));
-	aborts_raise_start(p, plog_start(p->log));
 	note_range(p, plog_end(p->log));
 	read_wake(p, READ_MOVED);
 }
