@@ -20,7 +20,6 @@ static enum err finish_index(const struct segment_home *, struct segment *, enum
 static void forget_index(struct index *);
 static enum err start_of(const struct segment_home *, struct segment *, int64_t offset,
 			 struct index_entry *);
-static enum err unlink_one(const struct segment_home *, int64_t base, const char *suffix);
 
 void segment_path(char out[SEGMENT_PATH_MAX], const struct segment_home *home, int64_t base,
 		  const char *suffix)
@@ -145,7 +144,7 @@ enum err segment_unlink(const struct segment_home *home, struct segment *s)
 
 	/* The .log goes first: without it the others are leftovers that any start removes. */
 	for (size_t i = 0; i < ARRAY_LEN(suffixes); i++) {
-		enum err e = unlink_one(home, s->base, suffixes[i]);
+		enum err e = segment_unlink_file(home, s->base, suffixes[i]);
 
 		if (i == 0 && e == ERR_NOSPACE)
 			return e; /* the segment is as it was */
@@ -175,8 +174,8 @@ enum err segment_rename_deleted(const struct segment_home *home, struct segment 
 	}
 	segment_close(s);
 	if (!e)
-		e = unlink_one(home, s->base, ".txnindex");
-	e2 = unlink_one(home, s->base, ".snapshot");
+		e = segment_unlink_file(home, s->base, ".txnindex");
+	e2 = segment_unlink_file(home, s->base, ".snapshot");
 	e = e ? e : e2;
 	return e == ERR_NOSPACE ? ERR_OK : e; /* the next start removes what is left */
 }
@@ -367,7 +366,7 @@ static enum err publish_index(const struct segment_home *draft, const struct seg
 		return e;
 	ix->broken = true;
 	forget_index(ix);
-	(void)unlink_one(draft, ix->base, index_suffix(ix->kind));
+	(void)segment_unlink_file(draft, ix->base, index_suffix(ix->kind));
 	return ERR_OK;
 }
 
@@ -534,7 +533,7 @@ static enum err finish_index(const struct segment_home *home, struct segment *s,
 	if (!ix->broken)
 		return ERR_OK;
 	forget_index(ix);
-	(void)unlink_one(home, s->base, index_suffix(kind));
+	(void)segment_unlink_file(home, s->base, index_suffix(kind));
 	return e == ERR_IO ? ERR_IO : ERR_OK;
 }
 
@@ -552,7 +551,7 @@ enum err segment_drop_broken(const struct segment_home *home, struct segment *s)
 
 	for (int kind = 0; kind < INDEX_KINDS && !e; kind++)
 		if (s->index[kind].broken && !s->index[kind].file)
-			e = unlink_one(home, s->base, index_suffix((enum index_kind)kind));
+			e = segment_unlink_file(home, s->base, index_suffix((enum index_kind)kind));
 	return e;
 }
 
@@ -579,7 +578,7 @@ static enum err start_of(const struct segment_home *home, struct segment *s, int
 	return ERR_OK;
 }
 
-static enum err unlink_one(const struct segment_home *home, int64_t base, const char *suffix)
+enum err segment_unlink_file(const struct segment_home *home, int64_t base, const char *suffix)
 {
 	char path[SEGMENT_PATH_MAX];
 	enum err e;

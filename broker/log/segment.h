@@ -69,6 +69,8 @@ must_check enum err segment_open_index(const struct segment_home *, struct segme
 				       enum index_kind);
 void segment_close(struct segment *);
 must_check enum err segment_unlink(const struct segment_home *, struct segment *);
+/* One file of a segment; a missing one is no error. */
+enum err segment_unlink_file(const struct segment_home *, int64_t base, const char *suffix);
 must_check enum err segment_rename_deleted(const struct segment_home *, struct segment *);
 
 /* Appending: the bytes are in the file already, `view` began at `at`. */

@@ -101,17 +101,6 @@ static enum err sync_names(struct plog *l)
 	return l->home.env->files->sync_dir(l->home.env, l->dir);
 }
 
-static enum err unlink_one(struct plog *l, int64_t base, const char *suffix, const char *stage)
-{
-	char path[SEGMENT_PATH_MAX], name[32];
-	enum err e;
-
-	snprintf(name, sizeof(name), "%s%s", suffix, stage);
-	segment_path(path, &l->home, base, name);
-	e = l->home.env->files->unlink(l->home.env, path);
-	return e == ERR_NOT_FOUND ? ERR_OK : e;
-}
-
 /* A .cleaned file makes a start discard all .swap files.  Without it, a start would take a lone
  * .log.swap for a whole segment without aborted transactions.  A full disk may refuse the longer
  * name, which must not stop the truncation that frees it. */
@@ -121,9 +110,13 @@ static enum err remove_swaps(struct plog *l, int64_t base)
 
 	if (renamed == ERR_IO)
 		return renamed;
-	for (size_t i = 0; i < ARRAY_LEN(suffixes) && !e; i++)
-		e = unlink_one(l, base, suffixes[i], ".swap");
-	return e || renamed ? e : unlink_one(l, base, ".log", ".cleaned");
+	for (size_t i = 0; i < ARRAY_LEN(suffixes) && !e; i++) {
+		char suffix[32];
+
+		snprintf(suffix, sizeof(suffix), "%s.swap", suffixes[i]);
+		e = segment_unlink_file(&l->home, base, suffix);
+	}
+	return e || renamed ? e : segment_unlink_file(&l->home, base, ".log.cleaned");
 }
 
 /* Truncated records must not come back with the new segment after a crash. */

@@ -61,22 +61,22 @@ static void replay_batch(void *arg, const struct batch *b)
 
 void rebuild_begin(struct rebuild *r, const struct partition *p)
 {
-	*r = (struct rebuild){ .env = p->shard->env, .next = -1 };
+	*r = (struct rebuild){ .env = p->shard->env, .next = -1, .is_retry = p->doubts_producers };
 	producers_init(&r->producers, p->producers.by_id.seed);
 	r->producers.copied_end = p->producers.copied_end;
 	partition_path(p, r->dir);
 }
 
 /* Other records will take the offsets that were cut, and a row left in an index would abort them.
- * Nothing is appended until a rebuild has succeeded. */
+ * Nothing is appended until a rebuild has succeeded.  A retry may only have to sync. */
 static enum err truncate_files(struct rebuild *r, struct plog *log, struct plog_names *names)
 {
 	enum err e = producer_file_drop_above(r->env, r->dir, r->end);
 
 	if (e || (e = plog_names_read(r->env, r->dir, names)))
 		return e;
-	return txn_index_truncate(r->env, r->dir, names, plog_segment_base(log, r->end - 1),
-				  r->end);
+	e = txn_index_truncate(r->env, r->dir, names, plog_segment_base(log, r->end - 1), r->end);
+	return !e && r->is_retry ? r->env->files->sync_dir(r->env, r->dir) : e;
 }
 
 /* Records that were deleted from the front are replayed as long as their segment exists.  After a
@@ -90,6 +90,7 @@ enum err rebuild_work(struct rebuild *r, struct plog *log)
 	r->end = plog_end(log);
 	r->has_holes = plog_has_holes(log);
 	e = truncate_files(r, log, &names);
+	r->is_retry = e != ERR_OK; /* a job may truncate twice */
 	if (!e || e == ERR_NOT_FOUND)
 		e = persist_load_producers(r->env, &r->producers, r->dir, &names, r->end, &r->next);
 	plog_names_free(&names);

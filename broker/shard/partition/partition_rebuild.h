@@ -14,6 +14,7 @@ void partition_noted(struct partition *, const struct producer_append *); /* it 
 
 /* A rebuild as a part of another job.  Only the work blocks, and it does not use the partition. */
 struct rebuild {
+	bool is_retry; /* an earlier one has failed */
 	struct env *env;
 	struct producers producers;
 	struct aborted aborted; /* of the markers that were replayed */

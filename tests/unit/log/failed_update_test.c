@@ -53,10 +53,10 @@ static int64_t get_wall_ms(struct env *env)
 }
 
 /* As after each truncation. */
-static enum err rebuild_producers(struct kit *k)
+static enum err rebuild_producers(struct kit *k, bool is_retry)
 {
 	static const struct env_ops ops = { .wall_ms = get_wall_ms };
-	struct rebuild r = { .env = &k->fs.env, .next = -1, .dir = KIT_DIR };
+	struct rebuild r = { .env = &k->fs.env, .next = -1, .dir = KIT_DIR, .is_retry = is_retry };
 	enum err e;
 
 	k->fs.env.ops = &ops;
@@ -78,12 +78,13 @@ TEST(a_rebuild_without_descriptors_keeps_the_earlier_aborts_and_is_retried)
 		save_aborts(&k);
 		EXPECT_OK(plog_truncate(k.l, 3));
 		k.fs.opens_left = opens;
-		e = rebuild_producers(&k);
+		e = rebuild_producers(&k, false);
 		k.fs.opens_left = -1;
 		EXPECT(!e || e == ERR_NOFILES);
 		EXPECT(count_saved_aborts(&k) >= 2);
-		EXPECT_OK(rebuild_producers(&k));
+		EXPECT_OK(rebuild_producers(&k, true));
 		EXPECT_EQ(count_saved_aborts(&k), 2);
+		EXPECT_EQ(k.fs.changes.n, 0); /* names that a power loss may undo */
 		kit_fini(&k);
 	}
 	EXPECT_OK(e);
@@ -97,7 +98,7 @@ TEST(each_of_several_truncations_removes_its_aborts_from_the_file)
 	save_aborts(&k);
 	for (int64_t end = N_ABORTS; end > 0; end--) {
 		EXPECT_OK(plog_truncate(k.l, end));
-		EXPECT_OK(rebuild_producers(&k));
+		EXPECT_OK(rebuild_producers(&k, false));
 		EXPECT_EQ(count_saved_aborts(&k), end - 1);
 		EXPECT_EQ(k.fs.changes.n, 0); /* names that a power loss may undo */
 	}
