@@ -64,6 +64,11 @@ static void unite(struct producer_entry *e, const struct producer_entry *other)
 
 	if (is_later)
 		*e = *other;
+	/* A state with only a marker began behind the other's batches, and saw their end. */
+	if (is_later && early.n == 0 && early.txn_first_offset < 0) {
+		e->txn_first_offset = -1;
+		e->coordinator_epoch = i32_max(e->coordinator_epoch, early.coordinator_epoch);
+	}
 	if (!reaches(&early, e))
 		return;
 	n = unite_batches(&early, e, all);

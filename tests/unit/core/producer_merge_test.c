@@ -168,3 +168,40 @@ TEST(pieces_by_id_are_the_whole)
 	EXPECT_EQ(seen, 100);
 	producers_fini(&p);
 }
+
+/* Transactions of one epoch.  A follower may begin behind all batches of one and see its marker. */
+TEST(a_merge_reopens_no_transaction_that_has_ended)
+{
+	struct prng r;
+
+	prng_seed(&r, 7);
+	for (int run = 0; run < 2000; run++) {
+		struct producer_append log[BATCHES];
+		struct producers all, leader, own;
+		int at = (int)prng_below(&r, BATCHES), from = (int)prng_below(&r, (uint64_t)at + 1);
+		int32_t seq[IDS] = { 0 };
+
+		for (int i = 0; i < BATCHES; i++) {
+			int id = (int)prng_below(&r, IDS);
+			bool is_marker = prng_chance(&r, 1, 3);
+
+			log[i] = batch_of(id, 0, is_marker ? -1 : seq[id]++, i);
+			log[i].is_transactional = true;
+			log[i].is_control = is_marker;
+		}
+		note_all(&all, log, 0, BATCHES);
+		note_all(&leader, log, 0, at);
+		note_all(&own, log, from, BATCHES);
+		producers_merge(&own, &leader);
+		MAP_FOR (slot, &all.by_id) {
+			const struct producer_entry *want = slot->value;
+
+			EXPECT_EQ(producers_find(&own, want->id)->txn_first_offset >= 0,
+				  want->txn_first_offset >= 0);
+		}
+		EXPECT_EQ(producers_first_open(&own) >= 0, producers_first_open(&all) >= 0);
+		producers_fini(&all);
+		producers_fini(&leader);
+		producers_fini(&own);
+	}
+}
