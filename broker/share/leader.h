@@ -42,7 +42,7 @@ struct share_user { /* a member that fetches from the share partition */
 
 enum leader_stage {
 	STAGE_SUMMARIZE, /* asks which leader epoch the stored state is from */
-	STAGE_INSPECT,   /* reads a state from before a cut of the log, and leaves it that epoch */
+	STAGE_INSPECT,   /* reads a state that may be ahead of the log, and leaves it that epoch */
 	STAGE_READ,
 	STAGE_REWIND,      /* resets stored state that is ahead of the log */
 	STAGE_STORE_START, /* no record is delivered before the start offset is stored */

@@ -127,12 +127,30 @@ static enum err resolve_start(struct share_leader *l, int64_t *start)
 	return e;
 }
 
+/* A leader's disk may have been rolled back without a trace, so that there is no cut.  Returns
+ * where the stored state's epoch ends if our own records follow it, or -1.  Other epochs prove
+ * nothing: a reset stores that of the newest cut, Kafka's leaders may keep an older one, and the
+ * records of a copy have the source's. */
+static int64_t find_former_end(const struct share_leader *l)
+{
+	const struct partition *p = l->partition;
+	int64_t end;
+
+	if (l->former_epoch <= log_cuts_get_epoch(&get_metadata(l)->cuts) || p->mirroring.is_copy)
+		return -1;
+	end = partition_find_epoch_end(p, p->replica.leader_epoch - 1).start_offset;
+	return end < p->replica.log_end &&
+			       end == partition_find_epoch_end(p, l->former_epoch).start_offset
+		       ? end
+		       : -1;
+}
+
 /* Returns the offset from which the log may have other records than the stored state knows.
  *
  * Earlier releases recorded no cut for an election, so the log's epochs have to tell.  Without such
- * an election the former epoch proves nothing: a write of a later one can arrive between the
- * summary and the read.  Kafka also stores epoch 0 with a reset, so that epoch counts only after an
- * accepted loss. */
+ * an election the former epoch counts only in an inspection, which fails if a write of a later one
+ * has arrived since the summary.  Kafka also stores epoch 0 with a reset, so that epoch counts only
+ * after an accepted loss. */
 static int64_t find_valid_end(const struct share_leader *l)
 {
 	const struct partition *p = l->partition;
@@ -144,6 +162,8 @@ static int64_t find_valid_end(const struct share_leader *l)
 		end = partition_find_epoch_end(p, l->former_epoch);
 	else if (l->former_epoch > 0 && now->unverified_epoch > known_epoch)
 		end = partition_find_epoch_end(p, now->unverified_epoch - 1);
+	else if (l->stage == STAGE_INSPECT)
+		end.start_offset = find_former_end(l);
 	return log_cuts_lower(&now->cuts, l->former_epoch,
 			      end.start_offset < 0 ? p->replica.log_end : end.start_offset);
 }
@@ -180,7 +200,15 @@ static void finish_read(struct share_leader *l)
 	int64_t start;
 	enum err e;
 
-	/* A reset between the two operations makes the former leader epoch meaningless. */
+	/* A reset between the two operations makes the former leader epoch meaningless.  An
+	 * inspection that no cut has fenced has even stored it with the new state. */
+	if (l->op.state_epoch != l->state_epoch && l->stage == STAGE_INSPECT &&
+	    find_former_end(l) >= 0) {
+		l->former_epoch = log_cuts_get_epoch(&get_metadata(l)->cuts);
+		l->state_epoch = l->op.state_epoch;
+		l->stage = STAGE_READ;
+		return;
+	}
 	if (l->op.state_epoch != l->state_epoch && get_metadata(l)->cuts.n > 0) {
 		l->stage = STAGE_SUMMARIZE;
 		return;
@@ -234,6 +262,15 @@ static void close_fenced(struct share_leader *l)
 		     "a newer leader has loaded the share partition");
 }
 
+/* The summary does not say where the finished records above the start offset are. */
+static bool needs_inspection(const struct share_leader *l)
+{
+	int64_t former_end = find_former_end(l);
+
+	return log_cuts_get_epoch(&get_metadata(l)->cuts) > i32_max(l->former_epoch, 0) ||
+	       (former_end >= 0 && (l->op.start_offset > former_end || l->op.n_complete > 0));
+}
+
 /* A group that 0.3.0 created again may have the same state epoch, but not our leader epoch. */
 static void finish_summary(struct share_leader *l)
 {
@@ -242,9 +279,7 @@ static void finish_summary(struct share_leader *l)
 	if (l->stage == STAGE_SUMMARIZE) {
 		l->former_epoch = op->leader_epoch;
 		l->state_epoch = op->state_epoch;
-		l->stage = log_cuts_get_epoch(&get_metadata(l)->cuts) > i32_max(op->leader_epoch, 0)
-				   ? STAGE_INSPECT
-				   : STAGE_READ;
+		l->stage = needs_inspection(l) ? STAGE_INSPECT : STAGE_READ;
 	} else if (op->leader_epoch > l->partition->replica.leader_epoch) {
 		close_fenced(l);
 	} else if (op->state_epoch != l->state_epoch || op->leader_epoch < l->read_epoch ||

@@ -216,6 +216,24 @@ def share_partitions_follow_their_topics():
 
 
 @test
+def a_partition_that_was_added_before_an_undelete_starts_at_zero():
+    with Cluster(1, conf=CONF) as c:
+        t, other = create_topic(c, "t", 1), create_topic(c, "other", 1)
+        a = Member(c, "a", "t").wait_assigned(t, 1)
+        produce(c, "t", data=number_lines(0, 7))
+        record_progress(c, t, 7)
+        a.topics = ["other"]
+        a.wait_assigned(other, 1)
+        request(c, "CreatePartitions", 3, topics=[{"name": "t", "count": 2, "assignments": None}], timeout_ms=30000)
+        delete_topic(c, "t")
+        a.topics = ["t"]
+        a.wait_assigned(t, 0)
+        wait_for(lambda: c.weir("topics", "undelete", "t", check=False).returncode == 0, 60, "the undelete")
+        a.wait_assigned(t, 2)
+        expect_eq(read_states(c, t, 2), [(7, True), (0, True)], "the start offsets")
+
+
+@test
 def state_that_is_created_again_never_repeats_an_epoch():
     with Cluster(1, conf=CONF) as c:
         t, epochs = create_topic(c, "t", 1), []

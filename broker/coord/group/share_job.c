@@ -73,7 +73,7 @@ void coord_share_job_add_partition(struct coord_share_job *job, struct uuid topi
 	job->items[n].error_code = error_code;
 }
 
-/* The record of a deleting topic has no partitions, so those of the metadata are deleted. */
+/* Kafka's record of a deleting topic has no partitions, so those of the metadata count too. */
 void coord_share_job_add_deletion(struct coord_share_job *job, struct share_group_entry *t,
 				  int16_t *error_code)
 {
@@ -197,15 +197,26 @@ static void finish_job(struct coord_group *g, enum kerr e)
 
 /* ---- operations ------------------------------------------------------------------------------ */
 
+/* Returns the first item after `first` that has another topic. */
+static int32_t find_topic_end(const struct coord_share_job *job, int32_t first)
+{
+	int32_t end = first + 1;
+
+	while (end < job->n_items &&
+	       uuid_eq(job->items[end].op.topic_id, job->items[first].op.topic_id))
+		end++;
+	return end;
+}
+
 /* A topic that is initialized in part would start its other partitions at 0, like added ones. */
 static void fail_whole_topics(struct coord_share_job *job)
 {
-	for (int32_t first = 0, end = 0; first < job->n_items; first = end) {
-		struct uuid topic = job->items[first].op.topic_id;
+	for (int32_t first = 0, end; first < job->n_items; first = end) {
 		enum kerr e = KERR_NONE;
 
-		for (; end < job->n_items && uuid_eq(job->items[end].op.topic_id, topic); end++)
-			e = e != KERR_NONE ? e : job->items[end].op.error;
+		end = find_topic_end(job, first);
+		for (int32_t i = first; i < end && e == KERR_NONE; i++)
+			e = job->items[i].op.error;
 		for (int32_t i = first; i < end; i++)
 			job->items[i].op.error = e;
 	}
@@ -287,6 +298,22 @@ static bool has_progress(const struct item *summary)
 	       (summary->op.start_offset != summary->start_offset || summary->op.n_complete > 0);
 }
 
+/* All partitions of an undeleted topic are initializing, so only the stored progress shows that the
+ * topic is not new to the group, and that a partition without state was added to it. */
+static void start_added_partitions_at_zero(struct coord_share_job *job)
+{
+	for (int32_t first = 0, end; first < job->n_items; first = end) {
+		bool is_known = false;
+
+		end = find_topic_end(job, first);
+		for (int32_t i = first; i < end; i++)
+			is_known |= has_progress(&job->items[i]);
+		for (int32_t i = first; is_known && i < end; i++)
+			if (job->items[i].op.state_epoch <= 0 && job->items[i].op.start_offset < 0)
+				job->items[i].start_offset = 0;
+	}
+}
+
 /* A deleted group leaves no epoch behind, and its last writes may still arrive.  A new group of
  * that name must not repeat the epoch, or it would accept them and skip records.  The coordinator's
  * log outlives both groups and grows faster than their epochs. */
@@ -301,6 +328,8 @@ static void choose_state_epoch(struct coord_share_job *job)
 {
 	int32_t highest = -1;
 
+	if (job->kind == SHARE_JOB_INITIALIZE)
+		start_added_partitions_at_zero(job);
 	for (struct item *item = job->items; item < job->items + job->n_items; item++) {
 		const struct image_topic *t = image_topic_by_id(get_image(job), item->op.topic_id);
 

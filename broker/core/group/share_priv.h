@@ -51,6 +51,7 @@ int32_t share_group_split_set(const struct share_group *, const struct partition
 /* Returns the existing entry, if there is one. */
 struct share_group_entry *share_group_add_topic(struct share_group *, struct uuid id);
 void share_group_free_topic(struct share_group *, struct share_group_entry *);
+void share_group_reserve_stages(struct share_group_entry *, int32_t n); /* new ones are UNUSED */
 void share_group_set_stage(struct share_group *, struct share_group_entry *, int32_t partition,
 			   enum share_stage);
 void share_group_forget_state(struct share_group *, struct share_group_entry *);

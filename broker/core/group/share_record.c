@@ -136,8 +136,9 @@ static void put_partitions(const struct output *o)
 				list_stage(o, t, SHARE_STAGE_INITIALIZED);
 		if (t && t->is_deleting)
 			v.deleting_topics[v.n_deleting_topics++] =
-				(struct share_partitions_record_value_deleting_topic){ t->id,
-										       t->name };
+				(struct share_partitions_record_value_deleting_topic){
+					t->id, t->name, t->n_stages
+				};
 	}
 	put_record(o, RECORD_SHARE_PARTITIONS, STR(""), &v);
 }
@@ -292,6 +293,8 @@ static void replay_partitions(struct share_group *g, const struct share_partitio
 			share_group_add_topic(g, v->deleting_topics[i].topic_id);
 
 		member_set_text(&t->name, v->deleting_topics[i].topic_name);
+		share_group_reserve_stages(
+			t, i32_min(v->deleting_topics[i].n_partitions, PARTITIONS_MAX));
 		share_group_begin_deletion(g, t);
 	}
 }

@@ -90,7 +90,7 @@ static enum share_stage get_stage(const struct share_group_entry *t, int32_t par
 	return partition < t->n_stages ? t->stages[partition] : SHARE_STAGE_UNUSED;
 }
 
-static void reserve_stages(struct share_group_entry *t, int32_t n)
+void share_group_reserve_stages(struct share_group_entry *t, int32_t n)
 {
 	if (n <= t->n_stages)
 		return;
@@ -106,7 +106,7 @@ void share_group_set_stage(struct share_group *g, struct share_group_entry *t, i
 
 	if (stage == old)
 		return;
-	reserve_stages(t, i32_max(partition + 1, t->n_partitions));
+	share_group_reserve_stages(t, i32_max(partition + 1, t->n_partitions));
 	t->stages[partition] = (uint8_t)stage;
 	t->n_initializing +=
 		(stage == SHARE_STAGE_INITIALIZING) - (old == SHARE_STAGE_INITIALIZING);

@@ -384,6 +384,22 @@ TEST(a_topic_is_initialized_again_only_after_its_deletion_has_ended)
 	tear_down();
 }
 
+/* Neither the metadata nor the compacted log has the topic's partitions any more. */
+TEST(a_resumed_deletion_knows_the_partitions_of_a_deleted_topic)
+{
+	set_up();
+	share_group_request_state(group, image_topic_named(world.image, STR("t0")), 2);
+	initialize_all();
+	gworld_drop_topic(&world, 0);
+	pass_time(0);
+	share_group_begin_deletion(group, find_topic(group, 0));
+	save_group();
+	compact_log(0);
+	fail_over();
+	EXPECT_EQ(find_topic(group, 0)->n_stages, 3);
+	tear_down();
+}
+
 /* Written by Apache Kafka 4.4.0 while a, b and c joined and c left; T stands for the topic id. */
 static const struct {
 	int16_t type;

@@ -106,6 +106,47 @@ TEST(after_an_unclean_election_the_group_goes_back_to_the_truncation)
 	end_behind_cut();
 }
 
+/* No election and no cut tell of it. */
+TEST(after_a_rollback_without_a_trace_the_group_goes_back_to_the_end_of_its_epoch)
+{
+	begin_behind_cut(&(struct image_partition){ .leader_epoch = 2 });
+	r.stored.leader_epoch = 1;
+	EXPECT_Z(complete(send_fetch("ann", 3)), "4-6:1");
+	end_behind_cut();
+}
+
+TEST(a_reset_during_an_inspection_is_not_taken_for_a_rollback)
+{
+	struct request *fetch;
+
+	begin();
+	append(4);
+	elect(2);
+	append(10);
+	reset_stored(1, 9);
+	r.stored.leader_epoch = 1;
+	fetch = send_fetch("ann", 1);
+	finish_op(KERR_NONE); /* the summary */
+	reset_stored(2, 12);
+	EXPECT_Z(complete(fetch), "12-12:1");
+	end();
+}
+
+/* As in an adopted cluster, if Kafka's leader was elected again. */
+TEST(progress_in_the_epochs_of_other_leaders_is_kept)
+{
+	begin();
+	append(4);
+	elect(2);
+	append(6);
+	elect(3);
+	append(4);
+	reset_stored(1, 9);
+	r.stored.leader_epoch = 1;
+	EXPECT_Z(complete(send_fetch("ann", 1)), "9-9:1");
+	end();
+}
+
 /* The leader may fail after any step. */
 TEST(a_state_gets_the_epoch_of_a_cut_only_after_its_rewind)
 {
