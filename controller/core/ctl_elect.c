@@ -83,11 +83,13 @@ static void elect_in(struct ctl_result *r, const struct image *im, const struct 
 void elect_leaderless(struct ctl_result *r, const struct image *im, const struct image_topic *only,
 		      const char *reason)
 {
-	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++)
-			if ((only == NULL || only == image_topic_at(im, i)) &&
-			    image_partition(image_topic_at(im, i), p)->leader < 0)
-				elect_in(r, im, image_topic_at(im, i), p, reason, false);
+	for (int32_t i = 0; i < (only ? 1 : im->n_topics); i++) {
+		const struct image_topic *t = only ? only : image_topic_at(im, i);
+
+		for (int32_t p = 0; p < t->n_partitions; p++)
+			if (image_partition(t, p)->leader < 0)
+				elect_in(r, im, t, p, reason, false);
+	}
 }
 
 /* After min.insync.replicas changed, before any leader hears of it: an ISR that is large enough now
@@ -95,11 +97,13 @@ void elect_leaderless(struct ctl_result *r, const struct image *im, const struct
 void refresh_elr(struct ctl_result *r, const struct image *im, const struct image_topic *only,
 		 const char *reason)
 {
-	for (int32_t i = 0; i < im->n_topics; i++)
-		for (int32_t p = 0; p < image_topic_at(im, i)->n_partitions; p++)
-			if ((only == NULL || only == image_topic_at(im, i)) &&
-			    image_partition(image_topic_at(im, i), p)->elr.n > 0)
-				elect_in(r, im, image_topic_at(im, i), p, reason, true);
+	for (int32_t i = 0; i < (only ? 1 : im->n_topics); i++) {
+		const struct image_topic *t = only ? only : image_topic_at(im, i);
+
+		for (int32_t p = 0; p < t->n_partitions; p++)
+			if (image_partition(t, p)->elr.n > 0)
+				elect_in(r, im, t, p, reason, true);
+	}
 }
 
 void decide_elect_leaderless(struct ctl_result *r, const struct ctl_cmd *cmd)
