@@ -299,7 +299,7 @@ static void ask_work(struct call *call)
 	}
 }
 
-static bool is_taking_over(const struct coord *c)
+bool coord_is_taking_over(const struct coord *c)
 {
 	return c->state == COORD_LOADING || c->p->replica.high_watermark < c->load_end;
 }
@@ -310,11 +310,19 @@ void coord_wait(struct coord *c, struct coord_request *a)
 {
 	int64_t waited_ms = 0;
 
-	if (a->arrived_us && is_taking_over(c))
+	if (a->arrived_us && coord_is_taking_over(c))
 		waited_ms = i64_min((env_mono_us(c->env) - a->arrived_us) / 1000, PATIENCE_MS);
 	list_push_back(&c->waiting, &a->node);
 	timer_init(&a->patience, out_of_patience, a);
 	timer_after_ms(c->env, &a->patience, PATIENCE_MS - waited_ms);
+}
+
+bool coord_wait_for_takeover(struct coord *c, struct coord_request *a)
+{
+	if (!coord_is_taking_over(c))
+		return false;
+	coord_wait(c, a);
+	return true;
 }
 
 static void retry_work(void *arg)

@@ -72,7 +72,11 @@ void coord_free(struct coord *);
 
 /* The request waits, PATIENCE_MS at most, until coord_release calls its `work` again. */
 void coord_wait(struct coord *, struct coord_request *);
-/* The same for a short while; when that is over, `work` is called again, too. */
+/* Until the replayed records are committed, the next coordinator may lack them, and the offsets
+ * among them are not in force here, although the last coordinator may have acknowledged them. */
+bool coord_is_taking_over(const struct coord *);
+bool coord_wait_for_takeover(struct coord *, struct coord_request *); /* true: it waits */
+/* coord_wait for a short while; when that is over, `work` is called again, too. */
 void coord_wait_briefly(struct coord *, struct coord_request *, int64_t ms);
 void coord_release(struct coord *, enum kerr); /* with an error the requests fail instead */
 /* Keeps a finished response in the list; it is sent at at_us or by coord_hurry, unless

@@ -73,6 +73,8 @@ void coord_add_record(struct coord *c, struct record *r, int16_t type,
 {
 	struct buf *kept[2] = { NULL, NULL };
 
+	if (c->builder.n > INTERNAL_BATCH_BYTES_MAX)
+		return; /* the append will fail all writes of this batch */
 	r->timestamp_ms = env_wall_ms(c->env);
 	r->key = encode(c, &kept[0], type, key_schema, 0, key);
 	if (value)

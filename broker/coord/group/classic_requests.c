@@ -126,11 +126,15 @@ struct str coord_new_id(struct coord *c, struct coord_request *a, struct str who
 void coord_join(struct coord *c, struct coord_request *a)
 {
 	const struct join_group_request *in = a->in;
-	struct join_work *w = arena_must(a->arena, sizeof(*w));
-	struct classic_protocol *p =
-		arena_must(a->arena, sizeof(*p) * (size_t)i32_max(in->n_protocols, 1));
-	struct coord_group *g = coord_group_make(c, a->group);
+	struct classic_protocol *p;
+	struct coord_group *g;
+	struct join_work *w;
 
+	if (coord_wait_for_takeover(c, a))
+		return;
+	g = coord_group_make(c, a->group);
+	w = arena_must(a->arena, sizeof(*w));
+	p = arena_must(a->arena, sizeof(*p) * (size_t)i32_max(in->n_protocols, 1));
 	for (int32_t i = 0; i < in->n_protocols; i++)
 		p[i] = (struct classic_protocol){ in->protocols[i].name,
 						  in->protocols[i].metadata };
@@ -200,15 +204,18 @@ void coord_sync(struct coord *c, struct coord_request *a)
 	const struct sync_group_request *in = a->in;
 	struct sync_group_response *out = a->out;
 	struct coord_group *g = coord_group(c, a->group);
-	struct sync_work *w = arena_must(a->arena, sizeof(*w));
-	struct classic_assignment *v =
-		arena_must(a->arena, sizeof(*v) * (size_t)i32_max(in->n_assignments, 1));
+	struct classic_assignment *v;
+	struct sync_work *w;
 
+	if (coord_wait_for_takeover(c, a))
+		return;
 	if (!g) {
 		out->error_code = KERR_UNKNOWN_MEMBER_ID;
 		coord_respond(a, KERR_NONE);
 		return;
 	}
+	w = arena_must(a->arena, sizeof(*w));
+	v = arena_must(a->arena, sizeof(*v) * (size_t)i32_max(in->n_assignments, 1));
 	for (int32_t i = 0; i < in->n_assignments; i++)
 		v[i] = (struct classic_assignment){ in->assignments[i].member_id,
 						    in->assignments[i].assignment };
@@ -288,6 +295,7 @@ static void stored(struct coord_write *w, enum kerr e)
 	struct classic_event ev = { .kind = CLASSIC_EV_STORED, .stored = { s->number, e } };
 
 	mem_free(s);
+	g->is_unsaved |= e != KERR_NONE;
 	if (!g->is_gone && g->at->state != COORD_GONE)
 		(void)coord_classic_step(g, &ev); /* it stays: this write still counts */
 	coord_group_unpin(g);

@@ -1,6 +1,7 @@
 /* classic_type.c - the operations of a classic group (classic_group.h). */
 #include "broker/coord/group/classic_type.h"
 
+#include "broker/coord/group/downgrade.h"
 #include "broker/core/group/subscription.h"
 #include "common/base/log.h"
 #include "kafka/consumer_protocol.h"
@@ -66,6 +67,8 @@ static void write_records(struct coord_group *g)
 	struct group_record_value v;
 	struct arena a;
 
+	coord_downgrade_retry(g);
+	g->is_unsaved = false;
 	arena_init(&a, CLASSIC_RECORD_BYTES_MAX);
 	classic_save(&g->classic, &a, &v);
 	coord_add(g->at, RECORD_GROUP, &group_record_key_schema,
@@ -74,8 +77,14 @@ static void write_records(struct coord_group *g)
 	arena_fini(&a);
 }
 
+static void write_failed(struct coord_group *g)
+{
+	g->is_unsaved = true;
+}
+
 static void write_tombstones(struct coord_group *g)
 {
+	coord_downgrade_retry(g);
 	coord_add(g->at, RECORD_GROUP, &group_record_key_schema,
 		  &(struct group_record_key){ g->id }, 0, NULL, NULL);
 }
@@ -108,6 +117,7 @@ static struct group_status describe(const struct coord_group *g)
 		.n_members = classic_size(&g->classic),
 		.has_pending_members = g->classic.pending_by_id.n > 0,
 		.has_records = g->is_stored,
+		.has_unsaved_changes = g->is_unsaved,
 		.can_rewrite = state == CLASSIC_STABLE || state == CLASSIC_EMPTY,
 	};
 }
@@ -251,6 +261,7 @@ const struct group_type classic_group_type = {
 	.restore = restore,
 	.write_records = write_records,
 	.write_tombstones = write_tombstones,
+	.write_failed = write_failed,
 	.close = close_group,
 	.get_wake_ms = get_wake_ms,
 	.on_timer = on_timer,

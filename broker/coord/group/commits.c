@@ -6,6 +6,7 @@
 #include "broker/coord/group/conf.h"
 #include "broker/core/group/offset_cuts.h"
 #include "broker/shard/partition/partition.h"
+#include "broker/shard/serve/internal_append.h"
 #include "common/base/endian.h"
 #include "kafka/offset_record.h"
 
@@ -14,6 +15,8 @@
 #define OFFSET_RECORD_VERSION 3     /* what every reader of the topic knows, Burrow among them */
 #define OFFSET_RECORD_WITH_EXPIRY 1 /* the one that can say when */
 #define HEADERS_BYTES_MAX 64
+#define RECORD_FIXED_BYTES_MAX (HEADERS_BYTES_MAX + 64)
+#define COMMIT_BYTES_MAX (INTERNAL_BATCH_BYTES_MAX - ((size_t)4 << 20)) /* leaves room for groups */
 
 struct row {
 	struct str topic;
@@ -54,6 +57,19 @@ static void committed(struct coord_write *, enum kerr);
 static void finish(struct coord_change *, enum kerr);
 static void late(struct coord_write *);
 static void apply(struct coord_group *, const struct row *, int64_t log_end);
+
+size_t coord_change_measure(struct str group, struct str topic, int32_t n)
+{
+	return (group.n + topic.n + RECORD_FIXED_BYTES_MAX) * (size_t)n;
+}
+
+enum kerr coord_change_check_size(const struct coord *c, size_t bytes)
+{
+	if (bytes > COMMIT_BYTES_MAX)
+		return KERR_INVALID_COMMIT_OFFSET_SIZE;
+	return c->builder.n + bytes > COMMIT_BYTES_MAX ? KERR_COORDINATOR_LOAD_IN_PROGRESS
+						       : KERR_NONE;
+}
 
 struct coord_change *coord_change_new(struct coord_group *g, int32_t n, size_t texts)
 {

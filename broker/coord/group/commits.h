@@ -21,6 +21,12 @@ struct offset_record_value;
 void coord_add_offset(struct coord *, const struct offset_record_key *, int16_t version,
 		      const struct offset_record_value *, bool is_local, int32_t cut_epoch);
 
+/* Returns an upper bound for the records of n offsets of a topic, without their metadata. */
+size_t coord_change_measure(struct str group, struct str topic, int32_t n);
+/* Refuses a commit of that size if it would overfill the batch, and so fail the writes of other
+ * groups.  Each record repeats the group id, so a small request can be too large. */
+enum kerr coord_change_check_size(const struct coord *, size_t bytes);
+
 /* At most n changes, whose topics and metadata are `texts` bytes. */
 struct coord_change *coord_change_new(struct coord_group *, int32_t n, size_t texts);
 struct str coord_change_text(struct coord_change *, struct str); /* a copy, for several rows */

@@ -5,6 +5,7 @@
 #include "broker/coord/group/consumer_type.h"
 
 #include "broker/coord/group/conf.h"
+#include "broker/coord/group/downgrade.h"
 #include "broker/coord/group/heartbeat_pace.h"
 #include "broker/coord/group/stalled_rebalance.h"
 #include "broker/core/group/consumer_classic.h"
@@ -56,17 +57,15 @@ static void put(void *arg, int16_t type, const struct schema *key_schema, const 
 	coord_add(g->at, type, key_schema, key, 0, value_schema, value);
 }
 
-static void bury(struct coord_group *g)
+/* Returns the state of the consumer group, which is the caller's. */
+static struct consumer_group *become_classic(struct coord_group *g)
 {
-	consumer_bury(g->state, &(struct consumer_writer){ put, &(struct out){ .group = g } });
-}
+	struct consumer_group *state = g->state;
 
-static void become_classic(struct coord_group *g)
-{
-	consumer_group_free(g->state);
 	g->state = NULL;
 	g->type = &classic_group_type;
 	count(g);
+	return state;
 }
 
 static void log_news(struct coord_group *g)
@@ -105,8 +104,7 @@ static void hand_back(struct coord_group *g, struct saving *s)
 	consumer_hand_back(g->state, &a, &v);
 	classic_load(&g->classic, &v, env_mono_ms(g->at->env));
 	arena_fini(&a);
-	bury(g);
-	become_classic(g);
+	coord_downgrade_write(g, become_classic(g));
 	classic_group_type.write_records(g);
 	g->is_stored = true;
 	coord_write(g->at, &s->write);
@@ -133,7 +131,7 @@ void coord_consumer_save(struct coord_group *g, struct coord_request *ask,
 	count(g);
 	log_news(g);
 	coord_group_set_clock(g);
-	if (is_news || (ask && g->n_writes > 0 && coord_is_behind(g->at))) {
+	if (is_news || (ask && coord_group_is_uncommitted(g))) {
 		s = saving_new(g, ask, fn, is_news);
 		s->has_tombstone = out.has_tombstone;
 		if (is_news)
@@ -198,9 +196,8 @@ static struct saving *saving_new(struct coord_group *g, struct coord_request *as
 void coord_consumer_end(struct coord_group *g)
 {
 	g->classic.since_ms = state_of(g)->target_wall_ms; /* it has been empty since then */
-	bury(g);
-	become_classic(g);
-	coord_write(g->at, &saving_new(g, NULL, NULL, false)->write);
+	g->is_unsaved = g->is_stored; /* a failed upgrade has left an old classic record */
+	coord_downgrade_write(g, become_classic(g));
 }
 
 /* ---- operations ------------------------------------------------------------------------------ */
@@ -246,7 +243,7 @@ static void restore(struct coord_group *g)
 	struct consumer_now now = coord_now(g->at, &conf);
 
 	if (state_of(g)->epoch == 0 || !str_null(g->loaded)) {
-		become_classic(g);
+		consumer_group_free(become_classic(g));
 		g->type->restore(g);
 		return;
 	}
@@ -263,7 +260,7 @@ static void write_records(struct coord_group *g)
 
 static void write_tombstones(struct coord_group *g)
 {
-	bury(g);
+	consumer_bury(g->state, &(struct consumer_writer){ put, &(struct out){ .group = g } });
 	classic_group_type.write_tombstones(g);
 }
 
@@ -275,8 +272,9 @@ static void write_failed(struct coord_group *g)
 static void close_group(struct coord_group *g, struct list *failed)
 {
 	coord_consumer_dismiss(g, KERR_NOT_COORDINATOR, failed);
+	coord_downgrade_close(g);
 	if (consumer_of(g))
-		become_classic(g);
+		consumer_group_free(become_classic(g));
 }
 
 static int64_t get_wake_ms(const struct coord_group *g)

@@ -63,28 +63,47 @@ static struct list_groups_response_group *append_group(struct coord_request *a,
 	return &out->groups[out->n_groups++];
 }
 
-static bool is_wanted(const struct str *filter, int32_t n, const char *value)
-{
-	size_t length = strlen(value);
+/* A request may have a million names, so the result is cached for each of the few values. */
+struct name_filter {
+	const struct str *names;
+	int32_t n;
+	struct strmap wanted, unwanted; /* sets of values, which are constants */
+};
 
-	for (int32_t i = 0; i < n; i++)
-		if (filter[i].n == length && strncasecmp(filter[i].at, value, length) == 0)
-			return true;
-	return n <= 0;
+static bool is_wanted(struct name_filter *f, const char *value)
+{
+	struct str key = str_of(value);
+	bool is_match = false;
+
+	if (f->n <= 0 || strmap_find(&f->wanted, key))
+		return true;
+	if (strmap_find(&f->unwanted, key))
+		return false;
+	for (int32_t i = 0; i < f->n && !is_match; i++)
+		is_match = f->names[i].n == key.n && strncasecmp(f->names[i].at, value, key.n) == 0;
+	strmap_put(is_match ? &f->wanted : &f->unwanted, key, f);
+	return is_match;
+}
+
+static void free_filter(struct name_filter *f)
+{
+	strmap_fini(&f->wanted);
+	strmap_fini(&f->unwanted);
 }
 
 void coord_list(struct coord *c, struct coord_request *a)
 {
 	const struct list_groups_request *in = a->in;
 	struct list_groups_response *out = a->out;
+	struct name_filter states = { .names = in->states_filter, .n = in->n_states_filter };
+	struct name_filter types = { .names = in->types_filter, .n = in->n_types_filter };
 
 	STRMAP_FOR (slot, &groups_of(c)->by_id) {
 		const struct coord_group *g = slot->value;
 		struct group_status status = g->type->describe(g);
 
-		if (coord_group_is_hidden(g) ||
-		    !is_wanted(in->states_filter, in->n_states_filter, status.state) ||
-		    !is_wanted(in->types_filter, in->n_types_filter, g->type->name))
+		if (coord_group_is_hidden(g) || !is_wanted(&states, status.state) ||
+		    !is_wanted(&types, g->type->name))
 			continue;
 		*append_group(a, out) = (struct list_groups_response_group){
 			.group_id = arena_str(a->arena, g->id),
@@ -93,6 +112,8 @@ void coord_list(struct coord *c, struct coord_request *a)
 			.group_type = str_of(g->type->name),
 		};
 	}
+	free_filter(&states);
+	free_filter(&types);
 	coord_respond(a, KERR_NONE);
 }
 
@@ -111,7 +132,7 @@ void coord_delete_group(struct coord *c, struct coord_request *a)
 	struct coord_change *change;
 	size_t texts = 0;
 
-	if (coord_rekey_delays(c, a, ACCESS_WRITE))
+	if (coord_wait_for_takeover(c, a) || coord_rekey_delays(c, a, ACCESS_WRITE))
 		return;
 	if (!g || !g->type->is_empty(g)) {
 		out->error_code = (int16_t)(g ? KERR_NON_EMPTY_GROUP : KERR_GROUP_ID_NOT_FOUND);

@@ -38,6 +38,7 @@ struct coord_group *coord_group_make(struct coord *c, struct str id)
 	timer_init(&g->wake, on_wake, g);
 	timer_init(&g->stall, coord_stall_check, g);
 	list_init(&g->parked);
+	list_init(&g->failed_downgrades);
 	strmap_put(&groups_of(c)->by_id, g->id, g);
 	return g;
 }
@@ -61,6 +62,11 @@ struct coord_group *coord_group_visible(struct coord *c, struct str id)
 	return g && !coord_group_is_hidden(g) ? g : NULL;
 }
 
+bool coord_group_is_uncommitted(const struct coord_group *g)
+{
+	return (g->n_writes > 0 || coord_is_taking_over(g->at)) && coord_is_behind(g->at);
+}
+
 void coord_group_drop_if_unused(struct coord_group *g)
 {
 	if (!g->is_gone && !g->is_waking && g->n_writes == 0 && g->offsets.n == 0 &&
@@ -82,7 +88,7 @@ void coord_group_clear(struct coord_group *g)
 	struct list asks;
 
 	close_types(g, &asks);
-	g->is_stored = false;
+	g->is_stored = g->is_unsaved = false;
 	g->rebalance_ms = 0;
 	coord_respond_all(&asks, KERR_NONE);
 }

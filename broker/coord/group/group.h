@@ -59,7 +59,9 @@ struct coord_group {
 	struct offsets offsets;
 	struct timer wake, stall; /* for type->on_timer; stalled_rebalance.c */
 	struct str loaded;        /* the last classic record that was replayed, until restore */
-	bool is_stored;           /* a classic record of it is in the log */
+	bool is_stored;           /* a classic record of it may be in the log */
+	bool is_unsaved;          /* the write of its last classic record has failed */
+	struct list failed_downgrades; /* downgrade.c */
 	bool has_paused_commits;  /* by log_rewrite.c */
 	bool is_gone;             /* deleted; stays for the writes that name it */
 	int32_t n_writes;
@@ -145,6 +147,7 @@ struct coord_group *coord_group(struct coord *, struct str id); /* NULL: no such
 /* Only offsets of deleted topics are left of it: to clients it does not exist. */
 bool coord_group_is_hidden(const struct coord_group *);
 struct coord_group *coord_group_visible(struct coord *, struct str id); /* NULL if hidden, too */
+bool coord_group_is_uncommitted(const struct coord_group *);            /* a failover may undo it */
 struct coord_group *coord_group_make(struct coord *, struct str id);
 void coord_group_clear(struct coord_group *); /* forgets all but its offsets; it has no members */
 void coord_group_drop(struct coord_group *);  /* forgets it, and fails its waiting requests */

@@ -50,7 +50,10 @@ static bool explain_limit(struct text *t, const struct classic_rules *rules,
 			    "brokers",
 			    j->session_ms, rules->session_min_ms, rules->session_max_ms);
 	else if (j->error == KERR_GROUP_MAX_SIZE_REACHED)
-		text_printf(t, "the group has %d members, as many as %s allows", n_max, option);
+		text_printf(t,
+			    "the group has %d members, as many as %s allows, or 48 MiB of "
+			    "subscriptions",
+			    n_max, option);
 	return t->n > 0;
 }
 

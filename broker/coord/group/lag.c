@@ -262,9 +262,10 @@ static void add_group(struct coord *c, struct coord_request *a, const struct coo
 {
 	struct lag_list *out = a->out;
 	struct group_status status = from->type->describe(from);
+	int32_t n_rows = out->n_rows;
 	struct lag_group *g;
 
-	out->is_cut |= a->arena->used_bytes > LIST_BYTES_MAX;
+	out->is_cut |= a->arena->used_bytes + out->query_bytes > LIST_BYTES_MAX;
 	if (out->is_cut)
 		return;
 	g = arena_must(a->arena, sizeof(*g));
@@ -286,6 +287,8 @@ static void add_group(struct coord *c, struct coord_request *a, const struct coo
 	out->last_group = g;
 	out->n_groups++;
 	add_partitions(c, a, g, from);
+	if (share_of(from))
+		out->query_bytes += (size_t)(out->n_rows - n_rows) * from->id.n;
 }
 
 void coord_lag_names(struct coord *c, struct coord_request *a)

@@ -39,6 +39,7 @@ struct lag_list {
 	struct lag_group *groups, *last_group;
 	struct lag_row *rows, *last_row; /* of all groups, one group after the other */
 	int32_t n_groups, n_rows;
+	size_t query_bytes; /* the query of each share partition will copy its group id */
 	bool is_cut; /* they take too much memory: not all are here */
 };
 

@@ -380,10 +380,8 @@ void coord_store_mirrored(struct coord *c, struct coord_request *a)
 	const struct image_topic *home = image_topic_by_id(image, a->topic_id);
 	struct storing *s;
 
-	if (c->load_end >= 0 && c->p->replica.high_watermark < c->load_end) {
-		coord_wait(c, a);
+	if (coord_wait_for_takeover(c, a))
 		return;
-	}
 	if (!home || !mirror_find(image, in->mirror) ||
 	    mirror_find_manager(image, in->mirror) != in->manager) {
 		coord_respond(a, KERR_INVALID_UPDATE_VERSION);

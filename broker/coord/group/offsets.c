@@ -108,7 +108,7 @@ void coord_commit(struct coord *c, struct coord_request *a)
 	struct offset_commit_response *out = a->out;
 	const struct coord_group *g = coord_group(c, a->group);
 	struct coord_change *change;
-	size_t texts = 0;
+	size_t texts = 0, record_bytes = 0;
 	int32_t n = 0;
 	enum kerr e;
 
@@ -130,7 +130,11 @@ void coord_commit(struct coord *c, struct coord_request *a)
 		out->topics[i].n_partitions = t->n_partitions;
 		out->topics[i].name = t->name;
 		out->topics[i].topic_id = t->topic_id;
-		texts += known ? known->name.n : 0;
+		if (known) {
+			texts += known->name.n;
+			record_bytes +=
+				coord_change_measure(a->group, known->name, t->n_partitions);
+		}
 		n += t->n_partitions;
 		for (int32_t j = 0; j < t->n_partitions; j++) {
 			out->topics[i].partitions[j].partition_index =
@@ -138,7 +142,7 @@ void coord_commit(struct coord *c, struct coord_request *a)
 			texts += t->partitions[j].committed_metadata.n;
 		}
 	}
-	if (e != KERR_NONE) {
+	if (e != KERR_NONE || (e = coord_change_check_size(c, record_bytes + texts)) != KERR_NONE) {
 		answer_commit(a, e);
 		return;
 	}
@@ -222,11 +226,7 @@ void coord_fetch_offsets(struct coord *c, struct coord_request *a)
 	struct offset_fetch_response_group *out = a->out;
 	const struct coord_group *g = coord_group(c, a->group);
 
-	if (c->load_end >= 0 && c->p->replica.high_watermark < c->load_end) {
-		coord_wait(c, a); /* what the last coordinator answered may lie above it */
-		return;
-	}
-	if (coord_rekey_delays(c, a, ACCESS_READ))
+	if (coord_wait_for_takeover(c, a) || coord_rekey_delays(c, a, ACCESS_READ))
 		return;
 	if (a->wants_stable && g && delay_until_stable(c, a, g))
 		return;
@@ -385,17 +385,80 @@ static void answer_delete(struct coord_request *a, enum kerr e)
 	coord_respond(a, KERR_NONE);
 }
 
+/* A request may repeat a topic or a partition; only the first mention costs work and a record. */
+struct deleted_topic {
+	struct str name; /* the change's copy */
+	bool is_read;
+	struct map removed; /* of partitions */
+};
+struct deletion {
+	struct coord_request *request;
+	struct coord_group *group;
+	struct coord_change *change;
+	struct strmap topics; /* struct deleted_topic */
+};
+
+static struct deleted_topic *add_deleted_topic(struct deletion *d, struct str name)
+{
+	struct deleted_topic *t = strmap_find(&d->topics, name);
+
+	if (t)
+		return t;
+	t = mem_alloc(sizeof(*t));
+	t->name = coord_change_text(d->change, name);
+	t->is_read = d->group->type->reads(d->group, name);
+	map_init(&t->removed, d->topics.seed);
+	strmap_put(&d->topics, t->name, t);
+	return t;
+}
+
 /* The offsets of topics that a member reads cannot be deleted. */
+static enum kerr delete_offset(struct deletion *d, const struct image_topic *known,
+			       int32_t partition)
+{
+	struct deleted_topic *t;
+
+	if (!known || partition < 0 || partition >= known->n_partitions)
+		return KERR_UNKNOWN_TOPIC_OR_PARTITION;
+	t = add_deleted_topic(d, known->name);
+	if (t->is_read)
+		return KERR_GROUP_SUBSCRIBED_TO_TOPIC;
+	if (!map_find(&t->removed, (uint64_t)partition) &&
+	    (offsets_of_topic(&d->group->offsets, known, partition) ||
+	     coord_change_is_pending(d->group, t->name, partition))) {
+		map_put(&t->removed, (uint64_t)partition, t);
+		coord_change_remove(d->change, t->name, partition);
+	}
+	return KERR_NONE;
+}
+
+static void delete_topic_offsets(struct deletion *d, const struct offset_delete_request_topic *in,
+				 struct offset_delete_response_topic *out)
+{
+	const struct image_topic *known = image_topic_named(image_of(d->group->at), in->name);
+
+	out->name = in->name;
+	out->n_partitions = in->n_partitions;
+	out->partitions = schema_new(&offset_delete_response_partition_schema, d->request->arena,
+				     in->n_partitions);
+	for (int32_t i = 0; i < in->n_partitions; i++) {
+		int32_t partition = in->partitions[i].partition_index;
+
+		out->partitions[i].partition_index = partition;
+		out->partitions[i].error_code = (int16_t)delete_offset(d, known, partition);
+	}
+}
+
 void coord_delete_offsets(struct coord *c, struct coord_request *a)
 {
 	const struct offset_delete_request *in = a->in;
 	struct offset_delete_response *out = a->out;
 	struct coord_group *g = coord_group_visible(c, a->group);
-	struct coord_change *change;
+	struct deletion d = { .request = a, .group = g };
 	size_t texts = 0;
 	int32_t n = 0;
 
-	if (coord_rekey_delays(c, a, ACCESS_WRITE))
+	if (coord_wait_for_takeover(c, a) || coord_rekey_delays(c, a, ACCESS_WRITE))
 		return;
 	if (g && g->type->lacks_offsets)
 		g = NULL;
@@ -408,31 +471,16 @@ void coord_delete_offsets(struct coord *c, struct coord_request *a)
 		n += in->topics[i].n_partitions;
 		texts += in->topics[i].name.n;
 	}
-	change = coord_change_new(g, n, texts);
+	d.change = coord_change_new(g, n, texts);
+	strmap_init(&d.topics, groups_of(c)->by_id.seed);
 	out->topics = schema_new(&offset_delete_response_topic_schema, a->arena, in->n_topics);
 	out->n_topics = in->n_topics;
-	for (int32_t i = 0; i < in->n_topics; i++) {
-		const struct offset_delete_request_topic *t = &in->topics[i];
-		const struct image_topic *known = image_topic_named(image_of(c), t->name);
-		bool is_read = g->type->reads(g, t->name);
-		struct str name = coord_change_text(change, t->name);
-		out->topics[i].name = t->name;
-		out->topics[i].n_partitions = t->n_partitions;
-		out->topics[i].partitions = schema_new(&offset_delete_response_partition_schema,
-						       a->arena, t->n_partitions);
-		for (int32_t j = 0; j < t->n_partitions; j++) {
-			int32_t p = t->partitions[j].partition_index;
-			out->topics[i].partitions[j].partition_index = p;
-			if (!known || p < 0 || p >= known->n_partitions)
-				out->topics[i].partitions[j].error_code =
-					KERR_UNKNOWN_TOPIC_OR_PARTITION;
-			else if (is_read)
-				out->topics[i].partitions[j].error_code =
-					KERR_GROUP_SUBSCRIBED_TO_TOPIC;
-			else if (offsets_of_topic(&g->offsets, known, p) ||
-				 coord_change_is_pending(g, t->name, p))
-				coord_change_remove(change, name, p);
-		}
+	for (int32_t i = 0; i < in->n_topics; i++)
+		delete_topic_offsets(&d, &in->topics[i], &out->topics[i]);
+	STRMAP_FOR (slot, &d.topics) {
+		map_fini(&((struct deleted_topic *)slot->value)->removed);
+		mem_free(slot->value);
 	}
-	coord_change_go(change, a, answer_delete);
+	strmap_fini(&d.topics);
+	coord_change_go(d.change, a, answer_delete);
 }

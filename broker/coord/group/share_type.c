@@ -167,7 +167,7 @@ void coord_share_save(struct coord_group *g, struct coord_request *heartbeat,
 		coord_share_collect_news(g, &heartbeats);
 	if ((has_records = share_group_has_changes(core)))
 		share_group_write_changes(core, add_record, g->at);
-	is_uncommitted = (g->n_writes > 0 || g->at->load_end >= 0) && coord_is_behind(g->at);
+	is_uncommitted = coord_group_is_uncommitted(g);
 	if (has_records || (is_uncommitted && (then || !list_empty(&heartbeats)))) {
 		struct save *s = start_save(g, has_records, then);
 

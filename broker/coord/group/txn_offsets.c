@@ -151,7 +151,7 @@ static void commit(struct coord *c, struct coord_request *a)
 	struct txn_offset_commit_response *out = a->out;
 	struct coord_change *change;
 	struct coord_batch aside;
-	size_t texts = 0;
+	size_t texts = 0, record_bytes = 0;
 	int32_t n = 0;
 	enum kerr e;
 
@@ -159,14 +159,18 @@ static void commit(struct coord *c, struct coord_request *a)
 		return;
 	e = may_commit(c, a);
 	fill(a, &n, &texts);
-	if (e != KERR_NONE) {
-		answer(a, e);
-		return;
-	}
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		const struct image_topic *known = find_topic(c, a, &in->topics[i]);
 
-		texts += known ? known->name.n : 0;
+		if (!known)
+			continue;
+		texts += known->name.n;
+		record_bytes +=
+			coord_change_measure(a->group, known->name, in->topics[i].n_partitions);
+	}
+	if (e != KERR_NONE || (e = coord_change_check_size(c, record_bytes + texts)) != KERR_NONE) {
+		answer(a, e);
+		return;
 	}
 	change = coord_change_new(coord_group_make(c, a->group), n, texts);
 	coord_batch_begin(c, &aside);

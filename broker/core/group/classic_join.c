@@ -214,10 +214,11 @@ void classic_rebalance(struct classic_group *g, const struct classic_now *now, c
 		       const struct classic_member *who)
 {
 	bool is_first = g->state == CLASSIC_EMPTY;
-	int64_t longest = now->ms + longest_rebalance(g);
+	int64_t longest;
 
 	if (g->state == CLASSIC_PREPARING)
 		return;
+	longest = now->ms + longest_rebalance(g);
 	LIST_FOR (m, &g->members, struct classic_member, node) {
 		classic_answer_sync(m, KERR_REBALANCE_IN_PROGRESS, now->fx);
 		if (m->join) /* it waited for a store, and is here already */

@@ -99,23 +99,6 @@ static struct consumer_member *take(struct consumer_group *g, const struct class
 	return m;
 }
 
-/* True: others than before. */
-static bool set_topics(struct consumer_member *m, const struct consumer_protocol_subscription *s)
-{
-	struct str *was = m->names;
-	int32_t n = m->n_names;
-	bool is_other;
-
-	m->names = NULL;
-	m->n_names = 0;
-	member_set_names(&m->names, &m->n_names, s->topics, s->n_topics);
-	is_other = n != m->n_names;
-	for (int32_t i = 0; i < n && !is_other; i++)
-		is_other = !str_eq(was[i], m->names[i]);
-	member_free_names(&was, &n);
-	return is_other;
-}
-
 static struct partition_set parts_of(struct consumer_group *g, const struct image *im,
 				     const struct consumer_protocol_subscription_owned_partition *v,
 				     int32_t n)
@@ -147,13 +130,15 @@ void consumer_join(struct consumer_group *g, const struct consumer_now *now, str
 	j->error = refuse(g, now, j, &m);
 	if (j->error == KERR_NONE && subscription_read(j->protocols[0].metadata, &a, &s))
 		j->error = KERR_INCONSISTENT_GROUP_PROTOCOL;
+	if (j->error == KERR_NONE && !consumer_may_subscribe(g, m, s.topics, s.n_topics))
+		j->error = KERR_GROUP_MAX_SIZE_REACHED;
 	if (j->error == KERR_NONE) {
 		is_new = !m;
 		m = take(g, j, m);
 		/* A static member may have used the consumer protocol until now. */
 		had_pattern = consumer_pattern_set(g, m, STR(""));
 		member_set_text(&m->assignor, (struct str){ 0 });
-		if (set_topics(m, &s) || is_new || had_pattern)
+		if (consumer_set_names(g, m, s.topics, s.n_topics) || is_new || had_pattern)
 			consumer_next_epoch(
 				g, is_new ? "a member joined" : "a member has other topics", m);
 		consumer_changed(g, m, CHANGED_MEMBER);
@@ -278,7 +263,7 @@ static const char *take_member(struct consumer_group *g, const struct classic_gr
 		m->rebalance_ms = old->rebalance_ms;
 		m->epoch = m->previous_epoch = from->generation;
 		set_classic(g, m, old->protocols, old->n_protocols, old->session_ms);
-		(void)set_topics(m, &s);
+		(void)consumer_set_names(g, m, s.topics, s.n_topics);
 		m->target = parts_of(g, now->image,
 				     (const struct consumer_protocol_subscription_owned_partition
 					      *)(const void *)got.assigned_partitions,

@@ -62,13 +62,13 @@ bool consumer_has_since(const struct consumer_group *g, struct str member, struc
 {
 	const struct consumer_member *m = strmap_find(&g->by_id, member);
 	const struct part p = { .topic = consumer_find_topic(g, topic), .number = partition };
-	const struct partition_set *sets[] = { m ? &m->assigned : NULL, m ? &m->revoking : NULL };
+	const struct part *owned;
 
-	for (size_t k = 0; m && epoch < m->epoch && k < ARRAY_LEN(sets); k++)
-		for (int32_t i = 0; i < sets[k]->n; i++)
-			if (partition_set_order(&sets[k]->v[i], &p) == 0)
-				return epoch >= sets[k]->v[i].epoch;
-	return false;
+	if (!m || epoch >= m->epoch)
+		return false;
+	if (!(owned = partition_set_find(&m->assigned, p)))
+		owned = partition_set_find(&m->revoking, p);
+	return owned && epoch >= owned->epoch;
 }
 
 /* A topic that is deleted has no name; nobody has anything of it for long. */

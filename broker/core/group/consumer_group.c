@@ -3,6 +3,10 @@
 
 #include "broker/core/group/consumer_priv.h"
 
+/* Of all members together, so that the group's records fit into one batch. */
+#define SUBSCRIBED_BYTES_MAX ((int64_t)48 << 20)
+#define NAME_LENGTH_BYTES 2
+
 static void free_graves(struct list *);
 
 struct consumer_group *consumer_group_new(struct str id, uint64_t seed)
@@ -90,7 +94,45 @@ void consumer_remove(struct consumer_group *g, struct consumer_member *m)
 		strmap_remove(&g->by_instance, m->instance);
 	g->n_settled -= m->settled_epoch == g->target_epoch;
 	g->n_classic -= m->classic != NULL;
+	g->subscribed_bytes -= m->subscribed_bytes;
 	free_member(m);
+}
+
+static int64_t measure_names(const struct str *names, int32_t n)
+{
+	int64_t bytes = 0;
+
+	for (int32_t i = 0; i < n; i++)
+		bytes += (int64_t)names[i].n + NAME_LENGTH_BYTES;
+	return bytes;
+}
+
+bool consumer_may_subscribe(const struct consumer_group *g, const struct consumer_member *m,
+			    const struct str *names, int32_t n)
+{
+	int64_t growth = measure_names(names, n) - (m ? m->subscribed_bytes : 0);
+
+	return growth <= 0 || g->subscribed_bytes + growth <= SUBSCRIBED_BYTES_MAX;
+}
+
+bool consumer_set_names(struct consumer_group *g, struct consumer_member *m,
+			const struct str *names, int32_t n)
+{
+	struct str *old = m->names;
+	int32_t n_old = m->n_names;
+	bool is_changed;
+
+	m->names = NULL;
+	m->n_names = 0;
+	member_set_names(&m->names, &m->n_names, names, n);
+	is_changed = n_old != m->n_names;
+	for (int32_t i = 0; i < n_old && !is_changed; i++)
+		is_changed = !str_eq(old[i], m->names[i]);
+	member_free_names(&old, &n_old);
+	g->subscribed_bytes -= m->subscribed_bytes;
+	m->subscribed_bytes = measure_names(m->names, m->n_names);
+	g->subscribed_bytes += m->subscribed_bytes;
+	return is_changed;
 }
 
 void consumer_free_classic(struct consumer_member *m)

@@ -59,6 +59,7 @@ struct consumer_member {
 	struct str principal;
 	struct str *names; /* topics, in order; with the pattern's it reads all of them */
 	int32_t n_names;
+	int64_t subscribed_bytes;     /* of `names` */
 	struct str pattern, assignor; /* null: none */
 	int32_t rebalance_ms;
 	int32_t epoch, previous_epoch; /* -2: a static member that will be back */
@@ -95,6 +96,7 @@ struct consumer_group {
 	struct strmap by_id, by_instance; /* struct consumer_member */
 	struct consumer_topic **topics;
 	int32_t n_topics, n_free, n_settled, n_classic;
+	int64_t subscribed_bytes;   /* of all members */
 	struct strmap topics_by_id; /* struct consumer_topic, number + 1 */
 	struct list patterns;
 	struct list changed, graves, buried; /* what is to be written; tombstones written */

@@ -166,6 +166,11 @@ static enum kerr find(struct consumer_group *g, const struct consumer_now *now,
 	}
 	if (e != KERR_NONE)
 		return refuse(b, e, kerr_text(e));
+	if (in->member_epoch >= 0 && !consumer_may_subscribe(g, *m, in->subscribed_topic_names,
+							     in->n_subscribed_topic_names))
+		return refuse(b, KERR_INVALID_REQUEST,
+			      "The subscriptions of the group's members would exceed 48 MiB: "
+			      "subscribe by a pattern or to fewer topics, or use several groups.");
 	if (consumer_pattern_is_valid(in->subscribed_topic_regex, why, sizeof(why)))
 		return KERR_NONE;
 	b->out->error_code = KERR_INVALID_REGULAR_EXPRESSION;
@@ -245,23 +250,6 @@ static bool set_if_other(struct str *to, struct str from)
 	return true;
 }
 
-static bool reads_others(const struct consumer_member *m,
-			 const struct consumer_group_heartbeat_request *in)
-{
-	struct str *v = NULL;
-	int32_t n = 0;
-	bool is_other;
-
-	if (in->n_subscribed_topic_names < 0)
-		return false;
-	member_set_names(&v, &n, in->subscribed_topic_names, in->n_subscribed_topic_names);
-	is_other = n != m->n_names;
-	for (int32_t i = 0; i < n && !is_other; i++)
-		is_other = !str_eq(v[i], m->names[i]);
-	member_free_names(&v, &n);
-	return is_other;
-}
-
 /* With ACLs, patterns are resolved again when a subscriber is new or has another identity. */
 static void note_principal(struct consumer_group *g, struct consumer_member *m,
 			   const struct consumer_beat *b, const struct consumer_now *now)
@@ -283,11 +271,11 @@ static void subscribe(struct consumer_group *g, struct consumer_member *m,
 		      const struct consumer_beat *b, bool is_new)
 {
 	const struct consumer_group_heartbeat_request *in = b->in;
-	bool is_other = reads_others(m, in), is_changed;
+	bool is_other = false, is_changed;
 
-	if (is_other)
-		member_set_names(&m->names, &m->n_names, in->subscribed_topic_names,
-				 in->n_subscribed_topic_names);
+	if (in->n_subscribed_topic_names >= 0)
+		is_other = consumer_set_names(g, m, in->subscribed_topic_names,
+					      in->n_subscribed_topic_names);
 	is_other |= consumer_pattern_set(g, m, in->subscribed_topic_regex);
 	is_other |= set_if_other(&m->assignor, in->server_assignor);
 	is_changed = is_other | set_if_other(&m->rack, in->rack_id);

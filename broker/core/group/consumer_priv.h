@@ -39,6 +39,12 @@ struct consumer_classic { /* what a member of the classic protocol said with Joi
 
 struct consumer_member *consumer_add(struct consumer_group *, struct str id, struct str instance);
 /* Its partitions are free at once, and its tombstones owed. */
+/* Whether the group has room for these topics of the member, or of a new one for NULL. */
+bool consumer_may_subscribe(const struct consumer_group *, const struct consumer_member *,
+			    const struct str *names, int32_t n);
+/* Returns whether the member's topics changed. */
+bool consumer_set_names(struct consumer_group *, struct consumer_member *, const struct str *names,
+			int32_t n);
 void consumer_remove(struct consumer_group *, struct consumer_member *);
 /* The same, and the group's epoch moves on. */
 void consumer_fence(struct consumer_group *, struct consumer_member *, const char *cause);

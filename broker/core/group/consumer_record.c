@@ -310,8 +310,7 @@ static void load_member(struct consumer_group *g, struct str id,
 	member_set_text(&m->rack, v->rack_id);
 	member_set_text(&m->client_id, v->client_id);
 	member_set_text(&m->client_host, v->client_host);
-	member_set_names(&m->names, &m->n_names, v->subscribed_topic_names,
-			 v->n_subscribed_topic_names);
+	(void)consumer_set_names(g, m, v->subscribed_topic_names, v->n_subscribed_topic_names);
 	if (!str_null(v->subscribed_topic_regex) && v->subscribed_topic_regex.n > 0)
 		consumer_pattern_make(g, v->subscribed_topic_regex)->n_members++;
 	if (!str_null(m->pattern))

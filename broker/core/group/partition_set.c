@@ -14,9 +14,14 @@ int partition_set_order(const struct part *a, const struct part *b)
 	return (a->number > b->number) - (a->number < b->number);
 }
 
+const struct part *partition_set_find(const struct partition_set *s, struct part p)
+{
+	return s->n > 0 ? bsearch(&p, s->v, (size_t)s->n, sizeof(p), order) : NULL;
+}
+
 bool partition_set_have(const struct partition_set *s, struct part p)
 {
-	return s->n > 0 && bsearch(&p, s->v, (size_t)s->n, sizeof(p), order) != NULL;
+	return partition_set_find(s, p) != NULL;
 }
 
 bool partition_set_equal(const struct partition_set *a, const struct partition_set *b)

@@ -13,6 +13,7 @@ struct partition_set {
 	int32_t n;
 };
 int partition_set_order(const struct part *, const struct part *);
+const struct part *partition_set_find(const struct partition_set *, struct part); /* or NULL */
 bool partition_set_have(const struct partition_set *, struct part);
 bool partition_set_equal(const struct partition_set *, const struct partition_set *);
 /* is one in both? */

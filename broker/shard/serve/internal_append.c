@@ -11,9 +11,6 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/space.h"
 
-/* It fits a follower's frame; one above segment.bytes has a segment of its own. */
-#define OWN_BYTES_MAX ((int64_t)64 << 20)
-
 enum err partition_append_internal(struct partition *p, uint8_t *at, size_t n, int64_t *end)
 {
 	struct plog_batch b = { .header = at, .body = at + BATCH_HEADER_BYTES };
@@ -21,7 +18,7 @@ enum err partition_append_internal(struct partition *p, uint8_t *at, size_t n, i
 
 	ASSERT(partition_is_leader(p) && n > BATCH_HEADER_BYTES);
 	batch_stamp(at, at, p->replica.log_end, p->replica.leader_epoch);
-	if (batch_view(&b.view, at, (int64_t)n) != BATCH_OK || (int64_t)n > OWN_BYTES_MAX)
+	if (batch_view(&b.view, at, (int64_t)n) != BATCH_OK || n > INTERNAL_BATCH_BYTES_MAX)
 		return ERR_LIMIT;
 	if (!space_admits_append(p)) {
 		suspects_note_refusal(p, OUTAGE_NO_SPACE);

@@ -6,6 +6,9 @@
 #pragma once
 #include "common/base/base.h"
 
+/* It fits a follower's frame; a batch above segment.bytes has a segment of its own. */
+#define INTERNAL_BATCH_BYTES_MAX ((size_t)64 << 20)
+
 struct marker;
 struct partition;
 /* One finished batch (batch_builder_finish); its base offset and leader epoch are written here.

@@ -142,7 +142,7 @@ mutant deposed_coordinators_go_on_KAFKA_16118 broker/shard/partition_listeners.c
 	's/\.lost_leadership = stop_coordinator,//'
 by scene/an_offset_is_told_when_it_is_certain
 mutant commits_of_before_are_not_shown_KAFKA_5600 broker/coord/group/offsets.c \
-	's/c->load_end >= 0 && c->p->replica\.high_watermark < c->load_end/false/'
+	's/coord_wait_for_takeover\(c, a\) \|\| (coord_rekey_delays\(c, a, ACCESS_READ\))/$1/'
 by scene/a_commit_meets_the_tidying
 mutant an_old_offset_behind_a_newer_KAFKA_4704 broker/coord/group/log_rewrite.c \
 	's/return g->n_writes == 0 &&/return/'
