@@ -27,5 +27,9 @@ void api_shard_free(struct shard *);
 const struct image_endpoint *api_endpoint(const struct req *, const struct image_broker *);
 /* A topic by name, or by id from the version that carries ids. */
 const struct image_topic *api_topic(const struct req *, struct str name, struct uuid id);
+/* Sets flags[the topic's index in the image][partition] for those that exist.  The caller allocates
+ * the first level. */
+void api_mark_partitions(struct req *, bool **flags, struct str topic, const int32_t *partitions,
+			 int32_t n);
 /* KERR_NONE, or why a partition of the image cannot be asked. */
 enum kerr api_partition_known(const struct image_topic *, int32_t partition, bool by_id);

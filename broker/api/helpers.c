@@ -33,3 +33,18 @@ enum kerr api_partition_known(const struct image_topic *t, int32_t partition, bo
 		return KERR_UNKNOWN_TOPIC_OR_PARTITION;
 	return KERR_NONE;
 }
+
+void api_mark_partitions(struct req *q, bool **flags, struct str topic, const int32_t *partitions,
+			 int32_t n)
+{
+	int32_t at, n_known;
+
+	if (!image_locate_topic(q->image, topic, &at))
+		return;
+	n_known = image_topic_at(q->image, at)->n_partitions;
+	if (!flags[at])
+		flags[at] = ARENA_NEW(q, bool, n_known);
+	for (int32_t i = 0; i < n; i++)
+		if (partitions[i] >= 0 && partitions[i] < n_known)
+			flags[at][partitions[i]] = true;
+}

@@ -5,6 +5,10 @@
 #include "common/base/log.h"
 #include "kafka/apis.h"
 
+/* Denials of one request that get a log line and a message of their own.  Both repeat the
+ * principal, so a million of them could exhaust the request's memory. */
+#define EXPLAINED_MAX 1000
+
 static struct authz_ask ask_of(const struct req *q, enum acl_op op, enum acl_type type,
 			       struct str name)
 {
@@ -94,7 +98,8 @@ bool authz_authorize(struct req *q, enum acl_op op, enum acl_type type, struct s
 		request_audit_note_grant(q, &v);
 		return true;
 	}
-	tell(q, &ask, &v);
+	if (++q->n_denied_checks <= EXPLAINED_MAX)
+		tell(q, &ask, &v);
 	request_audit_record_denial(q, &ask, &v);
 	return q->shard->broker->conf->authz_report_only;
 }
@@ -132,6 +137,8 @@ struct refusal authz_refusal(struct req *q, enum acl_op op, enum acl_type type, 
 	struct str who = q->caller->who.principal;
 	struct str what = str_null(name) ? STR("that you name by its id") : name;
 
+	if (q->n_denied_checks > EXPLAINED_MAX)
+		return (struct refusal){ errors[type], str_of(kerr_text(errors[type])) };
 	return (struct refusal){ errors[type],
 				 arena_printf(&q->arena, "%.*s may not %s %s %.*s.", (int)who.n,
 					      who.at, acl_op_name((int)op),

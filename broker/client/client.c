@@ -294,7 +294,7 @@ static struct req *req_take(struct clients *a)
 	q->image = NULL;
 	q->withheld = NULL;
 	q->audit = NULL;
-	q->n_denials = 0;
+	q->n_denials = q->n_denied_checks = 0;
 	q->hurry = q->release = NULL;
 	return q;
 }

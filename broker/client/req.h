@@ -64,6 +64,7 @@ struct req {
 	void *work;          /* the handler's own */
 	struct withheld *withheld; /* its denied parts: authz_rules.h; NULL: none */
 	struct audit_event *audit; /* request_audit.h; NULL: it is not recorded */
+	int32_t n_denied_checks;   /* by ACLs; authz.c explains only the first ones */
 	int32_t n_denials;         /* that the audit log has recorded */
 	/* Stop waiting: another request waits behind, or nobody any more; called once, may be
 	 * NULL. */

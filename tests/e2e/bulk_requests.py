@@ -6,10 +6,10 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
-from lib.msg import call
+from lib.msg import Line, call
 
 LIMIT = 10_000
-INVALID_CONFIG, INVALID_REQUEST, POLICY_VIOLATION = 40, 42, 44
+GROUP_AUTHORIZATION_FAILED, INVALID_CONFIG, INVALID_REQUEST, POLICY_VIOLATION = 30, 40, 42, 44
 ANY, TOPIC, MATCH, READ, ALLOW = 1, 2, 2, 3, 3
 SET, APPEND, SUBTRACT = 0, 2, 3
 THROTTLED = "leader.replication.throttled.replicas"
@@ -159,6 +159,54 @@ def too_many_transaction_markers_are_refused_whole():
         c.create("t", rf=1)
         expect_eq(abort(LIMIT // 2 + 1), {INVALID_REQUEST}, "codes above the limit")
         expect(INVALID_REQUEST not in abort(LIMIT // 2), "a request at the limit was refused")
+
+
+@test
+def a_repeated_topic_costs_no_memory_for_its_partitions():
+    with Cluster(1) as c:
+        expect_eq(create_topics(c, [make_topic("t", 2500)]), [0], "the topic")
+        last = [{"name": "t", "partitions": [{"partition_index": p, "timestamp": -1} for p in (0, 1, 1)]}]
+        topics = call(c, "ListOffsets", 1, replica_id=-1, topics=[{"name": "t", "partitions": []}] * 450_000 + last * 2)["topics"]
+        for topic in topics[-2:]:
+            expect_eq([code == INVALID_REQUEST for code in list_codes(topic["partitions"])], [False, True, True], "refusals")
+
+
+@test
+def only_the_first_denials_of_a_request_are_explained():
+    with Cluster(1, conf={"authorizer.class.name": "weir", "allow.everyone.if.no.acl.found": "true"}) as c:
+        def find(n):
+            return call(c, "FindCoordinator", 4, coordinator_keys=["g"] * n)["coordinators"]
+        c.weir("acls", "deny", "ANONYMOUS", "all", "groups/g")
+        wait_for(lambda: list_codes(find(1)) == [GROUP_AUTHORIZATION_FAILED], 30, "the ACL")
+        results = find(LIMIT)
+        expect_eq(set(list_codes(results)), {GROUP_AUTHORIZATION_FAILED}, "the codes")
+        expect_eq(sum("ANONYMOUS" in result["error_message"] for result in results), 1000, "messages with the principal")
+
+
+@test
+def timed_out_transactions_are_aborted_even_if_they_fit_no_batch():
+    with Cluster(1, conf={"transaction.state.log.num.partitions": 1}) as c, Line(c.brokers[1]["address"]) as line:
+        def init_producers(timeout_ms):
+            def init(name):
+                producer = line.ask("InitProducerId", 1, transactional_id=name, transaction_timeout_ms=timeout_ms)
+                return not producer["error_code"] and {"transactional_id": name, "producer_id": producer["producer_id"],
+                                                       "producer_epoch": producer["producer_epoch"]}
+            return [wait_for(lambda i=i: init(f"{i:032000}"), 30, "a producer") for i in range(2200)]    # 70 MB of ids
+
+        def is_done():
+            response = call(c, "ListTransactions", 0, state_filters=["Ongoing"])
+            return not response["error_code"] and not response["transaction_states"]
+        for key_type in 0, 1:
+            wait_for(lambda kind=key_type: not call(c, "FindCoordinator", 3, key="g", key_type=kind)["error_code"], 30, "a topic")
+        began = time.monotonic()
+        init_producers(60000)
+        timeout_s = 2 * (time.monotonic() - began)    # so that none times out before the last has begun
+        for producer in init_producers(int(1000 * timeout_s)):
+            expect_eq(line.ask("AddOffsetsToTxn", 1, group_id="g", **producer)["error_code"], 0, "the start of a transaction")
+        c.kill(1)
+        time.sleep(timeout_s)    # all of them are due at the start
+        c.restart(1)
+        wait_for(is_done, 60, "the aborts")
 
 
 if __name__ == "__main__":

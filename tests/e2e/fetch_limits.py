@@ -341,5 +341,33 @@ def a_follower_without_a_session_gives_every_partition_its_turn():
         wait_for(has_caught_up, 90, "the follower catches up")
 
 
+@test
+def aborted_transactions_fill_a_response_too():
+    with broker_of(1) as (_, line):
+        def ask(api, version, **fields):
+            return wait_for(lambda: not (r := line.ask(api, version, **fields))["error_code"] and r, 30, api)
+
+        n, repeats = 100, 20000
+        ask("FindCoordinator", 3, key="w", key_type=1)
+        writers = {}
+        for name in map(str, range(n)):
+            got = ask("InitProducerId", 1, transactional_id=name, transaction_timeout_ms=FOREVER_MS)
+            writers[name] = got["producer_id"], got["producer_epoch"]
+            data = [{"name": "a", "partition_data": [{"index": 0, "records": make_batch(1, 1, writers[name], 0)}]}]
+            wait_for(lambda name=name, data=data: not line.ask(
+                "Produce", 12, transactional_id=name, acks=-1, timeout_ms=30000,
+                topic_data=data)["responses"][0]["partition_responses"][0]["error_code"], 30, "a write")
+        append(line, "a", 0, make_batch(1, 1))
+        data = [{"name": "a", "partition_data": [{"index": 0, "records": make_batch(1, 1, writers[name], 1)} for name in "01"]}]
+        got = line.ask("Produce", 12, transactional_id="0", acks=-1, timeout_ms=30000, topic_data=data)["responses"][0]
+        expect_eq([p["error_code"] for p in got["partition_responses"]], [0, 49], "errors of two producers in one request")
+        for name, (producer_id, epoch) in writers.items():
+            ask("EndTxn", 5, transactional_id=name, producer_id=producer_id, producer_epoch=epoch, committed=False)
+        wait_for(lambda: fetch(line, [("a", 0, 0, 0)])[0]["last_stable_offset"] == 2 * n + 2, 30, "the markers")
+        served = [p for p in fetch(line, [("a", 0, n, 100)] * repeats, isolation_level=1) if p["records"]]
+        expect_eq({len(p["aborted_transactions"]) for p in served}, {n}, "aborted transactions of each entry")
+        expect_eq(len(served), 1_000_000 // n + 1, "entries with records")
+
+
 if __name__ == "__main__":
     main()

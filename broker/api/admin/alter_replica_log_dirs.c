@@ -10,6 +10,7 @@
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/tasks/move.h"
 #include "common/base/text.h"
+#include "common/meta/topic_names.h"
 #include "kafka/alter_replica_log_dirs.h"
 
 struct topic_move { /* one topic of one directory in the request */
@@ -87,6 +88,7 @@ static void fill(struct req *q, struct fanout *f, const struct topic_move *m)
 {
 	struct alter_replica_log_dirs_response_result *r = m->result;
 	const struct image_topic *t = api_topic(q, r->topic_name, (struct uuid){ { 0 } });
+	bool is_valid_name = topic_name_ok(r->topic_name); /* each preference hashes it */
 
 	for (int32_t i = 0; i < m->topic->n_partitions; i++) {
 		struct alter_replica_log_dirs_response_partition *p =
@@ -96,7 +98,7 @@ static void fill(struct req *q, struct fanout *f, const struct topic_move *m)
 		p->error_code = (int16_t)m->error;
 		if (m->error != KERR_NONE)
 			continue;
-		if (!has_replica(q->shard->broker, t, p->partition_index))
+		if (is_valid_name && !has_replica(q->shard->broker, t, p->partition_index))
 			disk_choices_prefer(q->shard->broker->disk_choices, r->topic_name,
 					    p->partition_index, m->dir);
 		if (t && image_partition(t, p->partition_index))

@@ -369,17 +369,22 @@ enum api_ret handle_list_config_resources(struct req *q)
 	out->config_resources =
 		schema_new(&list_config_resources_response_config_resource_schema, &q->arena,
 			   im->n_topics + 2 * im->n_brokers + im->n_groups + im->n_subscriptions);
-	for (int32_t i = 0; is_asked(in, IMAGE_CLIENT_METRICS) && i < im->n_subscriptions; i++)
-		list(out, image_subscription_at(im, i)->name, IMAGE_CLIENT_METRICS);
+	if (is_asked(in, IMAGE_CLIENT_METRICS))
+		for (int32_t i = 0; i < im->n_subscriptions; i++)
+			list(out, image_subscription_at(im, i)->name, IMAGE_CLIENT_METRICS);
 	if (q->head.api_version == 0)
 		return API_DONE;
-	for (int32_t i = 0; is_asked(in, IMAGE_TOPIC) && i < im->n_topics; i++)
-		list(out, image_topic_at(im, i)->name, IMAGE_TOPIC);
-	for (int32_t i = 0; is_asked(in, IMAGE_BROKER) && i < im->n_brokers; i++)
-		list(out, arena_printf(&q->arena, "%d", im->brokers[i]->id), IMAGE_BROKER);
-	for (int32_t i = 0; is_asked(in, LOGGER) && i < im->n_brokers; i++)
-		list(out, arena_printf(&q->arena, "%d", im->brokers[i]->id), LOGGER);
-	for (int32_t i = 0; is_asked(in, IMAGE_GROUP) && i < im->n_groups; i++)
-		list(out, image_group_at(im, i)->name, IMAGE_GROUP);
+	if (is_asked(in, IMAGE_TOPIC))
+		for (int32_t i = 0; i < im->n_topics; i++)
+			list(out, image_topic_at(im, i)->name, IMAGE_TOPIC);
+	if (is_asked(in, IMAGE_BROKER))
+		for (int32_t i = 0; i < im->n_brokers; i++)
+			list(out, arena_printf(&q->arena, "%d", im->brokers[i]->id), IMAGE_BROKER);
+	if (is_asked(in, LOGGER))
+		for (int32_t i = 0; i < im->n_brokers; i++)
+			list(out, arena_printf(&q->arena, "%d", im->brokers[i]->id), LOGGER);
+	if (is_asked(in, IMAGE_GROUP))
+		for (int32_t i = 0; i < im->n_groups; i++)
+			list(out, image_group_at(im, i)->name, IMAGE_GROUP);
 	return API_DONE;
 }

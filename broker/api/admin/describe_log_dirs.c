@@ -122,17 +122,9 @@ static bool **mark_asked(struct req *q, const struct describe_log_dirs_request *
 	if (in->n_topics < 0)
 		return NULL;
 	asked = ARENA_NEW(q, bool *, q->image->n_topics);
-	for (int32_t i = 0; i < in->n_topics; i++) {
-		int32_t at;
-		if (!image_locate_topic(q->image, in->topics[i].topic, &at))
-			continue;
-		int32_t n = image_topic_at(q->image, at)->n_partitions;
-		if (!asked[at])
-			asked[at] = ARENA_NEW(q, bool, n);
-		for (int32_t j = 0; j < in->topics[i].n_partitions; j++)
-			if (in->topics[i].partitions[j] >= 0 && in->topics[i].partitions[j] < n)
-				asked[at][in->topics[i].partitions[j]] = true;
-	}
+	for (int32_t i = 0; i < in->n_topics; i++)
+		api_mark_partitions(q, asked, in->topics[i].topic, in->topics[i].partitions,
+				    in->topics[i].n_partitions);
 	return asked;
 }
 

@@ -12,9 +12,8 @@ static int32_t count(const struct alter_partition_reassignments_request *);
 static void ask(struct req *, const struct alter_partition_reassignments_request *,
 		Weir__ReassignPartitions *);
 static void answer(struct forward *);
-static bool is_asked(const struct list_partition_reassignments_request *, struct str topic,
-		     int32_t partition);
-static void list_topic(struct req *, const struct image_topic *,
+static bool **mark_asked(struct req *, const struct list_partition_reassignments_request *);
+static void list_topic(struct req *, const struct image_topic *, const bool *asked,
 		       struct list_partition_reassignments_response *);
 
 enum api_ret handle_alter_partition_reassignments(struct req *q)
@@ -116,14 +115,17 @@ enum api_ret handle_list_partition_reassignments(struct req *q)
 {
 	struct list_partition_reassignments_response *out = q->out;
 	const struct list_partition_reassignments_request *in = q->in;
+	bool **asked;
 
 	if (!q->image)
 		return API_DONE;
+	asked = in->n_topics < 0 ? NULL : mark_asked(q, in);
 	out->topics = schema_new(&list_partition_reassignments_response_topic_schema, &q->arena,
 				 in->n_topics < 0 ? q->image->n_topics
 						  : i32_min(in->n_topics, q->image->n_topics));
 	for (int32_t i = 0; i < q->image->n_topics; i++)
-		list_topic(q, image_topic_at(q->image, i), out);
+		if (!asked || asked[i])
+			list_topic(q, image_topic_at(q->image, i), asked ? asked[i] : NULL, out);
 	return API_DONE;
 }
 
@@ -132,14 +134,14 @@ static bool is_moving(const struct image_partition *p)
 	return p->adding.n > 0 || p->removing.n > 0;
 }
 
-static void list_topic(struct req *q, const struct image_topic *t,
+static void list_topic(struct req *q, const struct image_topic *t, const bool *asked,
 		       struct list_partition_reassignments_response *out)
 {
 	struct list_partition_reassignments_response_topic *slot = NULL;
 
 	for (int32_t n = 0; n < t->n_partitions; n++) {
 		const struct image_partition *p = image_partition(t, n);
-		if (!is_moving(p) || !is_asked(q->in, t->name, n))
+		if (!is_moving(p) || (asked && !asked[n]))
 			continue;
 		if (!slot) {
 			slot = &out->topics[out->n_topics++];
@@ -161,16 +163,12 @@ static void list_topic(struct req *q, const struct image_topic *t,
 	}
 }
 
-/* Only partitions that move are looked up, so a long list costs little. */
-static bool is_asked(const struct list_partition_reassignments_request *in, struct str topic,
-		     int32_t partition)
+static bool **mark_asked(struct req *q, const struct list_partition_reassignments_request *in)
 {
-	if (in->n_topics < 0)
-		return true;
+	bool **asked = ARENA_NEW(q, bool *, q->image->n_topics);
+
 	for (int32_t i = 0; i < in->n_topics; i++)
-		for (int32_t j = 0; j < in->topics[i].n_partition_indexes; j++)
-			if (in->topics[i].partition_indexes[j] == partition &&
-			    str_eq(in->topics[i].name, topic))
-				return true;
-	return false;
+		api_mark_partitions(q, asked, in->topics[i].name, in->topics[i].partition_indexes,
+				    in->topics[i].n_partition_indexes);
+	return asked;
 }

@@ -6,8 +6,9 @@
 #include "kafka/list_offsets.h"
 #include "kafka/offset_for_leader_epoch.h"
 
-static const uint8_t *count_asked(struct req *, const struct list_offsets_request_topic *,
-				  const struct image_topic *);
+static uint8_t *allocate_counts(struct req *);
+static void count_asked(const struct list_offsets_request_topic *, const struct image_topic *,
+			uint8_t *times);
 static enum kerr check_offset(const struct req *, const struct list_offsets_request_partition *,
 			      const struct image_topic *, const uint8_t *asked);
 static void offset_done(struct req *, struct query_op *);
@@ -18,14 +19,16 @@ enum api_ret handle_list_offsets(struct req *q)
 	const struct list_offsets_request *in = q->in;
 	struct list_offsets_response *out = q->out;
 	struct fanout *f = fanout_new(q);
+	uint8_t *asked = allocate_counts(q);
 
 	out->n_topics = in->n_topics;
 	out->topics = schema_new(&list_offsets_response_topic_schema, &q->arena, in->n_topics);
 	for (int32_t i = 0; i < in->n_topics; i++) {
 		const struct list_offsets_request_topic *t = &in->topics[i];
 		const struct image_topic *topic = api_topic(q, t->name, (struct uuid){ { 0 } });
-		const uint8_t *asked = count_asked(q, t, topic);
 		struct list_offsets_response_topic *ot = &out->topics[i];
+
+		count_asked(t, topic, asked);
 		ot->name = t->name;
 		ot->n_partitions = t->n_partitions;
 		ot->partitions = schema_new(&list_offsets_response_partition_schema, &q->arena,
@@ -49,18 +52,32 @@ enum api_ret handle_list_offsets(struct req *q)
 	return fanout_go(f, query_offset, offset_done);
 }
 
-/* How often each partition of the topic is asked about: twice in one request is refused. */
-static const uint8_t *count_asked(struct req *q, const struct list_offsets_request_topic *t,
-				  const struct image_topic *topic)
+/* One array serves all entries, because a request may repeat a large topic very often. */
+static uint8_t *allocate_counts(struct req *q)
 {
-	uint8_t *times = topic ? ARENA_NEW(q, uint8_t, topic->n_partitions) : NULL;
+	const struct list_offsets_request *in = q->in;
+	int32_t n = 1;
 
-	for (int32_t i = 0; topic && i < t->n_partitions; i++) {
-		int32_t n = t->partitions[i].partition_index;
-		if (n >= 0 && n < topic->n_partitions && times[n] < 2)
-			times[n]++;
+	for (int32_t i = 0; i < in->n_topics; i++) {
+		const struct image_topic *topic =
+			api_topic(q, in->topics[i].name, (struct uuid){ { 0 } });
+
+		n = i32_max(n, topic ? topic->n_partitions : 0);
 	}
-	return times;
+	return ARENA_NEW(q, uint8_t, n);
+}
+
+/* Counts how often the entry names each of its partitions, up to twice, which is refused. */
+static void count_asked(const struct list_offsets_request_topic *t, const struct image_topic *topic,
+			uint8_t *times)
+{
+	for (int pass = 0; topic && pass < 2; pass++)
+		for (int32_t i = 0; i < t->n_partitions; i++) {
+			int32_t n = t->partitions[i].partition_index;
+
+			if (n >= 0 && n < topic->n_partitions)
+				times[n] = pass == 0 ? 0 : (uint8_t)i32_min(times[n] + 1, 2);
+		}
 }
 
 /* Timestamps below -1 came one by one with newer versions; an older one must not use them. */

@@ -29,6 +29,7 @@ static enum kerr topic_refusal(struct req *, const struct produce_request_topic 
 			       const struct image_topic *, const struct produce_request_partition *,
 			       enum kerr *before);
 static struct str records_of(const struct produce_request_partition *);
+static enum kerr check_producer(struct str records, int64_t *producer_id);
 static void send_calls(struct req *);
 static void call_done(struct call *);
 static void answer(struct req *, struct append_op *);
@@ -87,6 +88,7 @@ static void route(struct req *q, const struct produce_request *in, struct produc
 {
 	struct produce_work *w = q->work;
 	struct broker *b = q->shard->broker;
+	int64_t producer_id = -1;
 
 	w->calls = ARENA_NEW(q, struct append_call, b->n_shards);
 	for (int32_t i = 0; i < in->n_topic_data; i++) {
@@ -97,6 +99,8 @@ static void route(struct req *q, const struct produce_request *in, struct produc
 			struct produce_response_partition *slot =
 				&out->responses[i].partition_responses[j];
 			enum kerr before, e = topic_refusal(q, t, topic, p, &before);
+			if (e == KERR_NONE && !str_null(in->transactional_id))
+				e = check_producer(records_of(p), &producer_id);
 			slot->index = p->index;
 			slot->base_offset = -1;
 			slot->error_code = (int16_t)e;
@@ -116,6 +120,20 @@ static void route(struct req *q, const struct produce_request *in, struct produc
 			CALL_ADD(c, op);
 		}
 	}
+}
+
+/* As in Kafka, a request has the transactional batches of one producer.  Each other id would cost
+ * a verification, with a copy of the transactional id. */
+static enum kerr check_producer(struct str records, int64_t *producer_id)
+{
+	struct batch b;
+
+	if (batch_view(&b, (const uint8_t *)records.at, (int64_t)records.n) != BATCH_OK ||
+	    !(b.attributes & BATCH_TRANSACTIONAL) || b.producer_id < 0)
+		return KERR_NONE;
+	if (*producer_id < 0)
+		*producer_id = b.producer_id;
+	return b.producer_id == *producer_id ? KERR_NONE : KERR_INVALID_PRODUCER_ID_MAPPING;
 }
 
 /* The name by which Kafka lets tools repair what coordinators keep. */

@@ -19,6 +19,7 @@
 #include <stdlib.h>
 
 #define PARTITIONS_MAX 200000 /* in one response */
+#define GROUP_ID_UNIT_BYTES 256
 
 typedef struct describe_share_group_offsets_request_group requested_group;
 typedef struct describe_share_group_offsets_response_group described_group;
@@ -126,7 +127,8 @@ static void add_named_topics(struct description *d, const requested_group *in,
 	strmap_fini(&stored);
 }
 
-/* A topic counts as a partition too, because it may have none. */
+/* A topic counts as a partition too, because it may have none.  The query of each partition copies
+ * the group id, so a long id counts as several. */
 static int64_t count_partitions(const requested_group *in, const struct share_group_summary *s)
 {
 	int64_t n = 0;
@@ -135,7 +137,7 @@ static int64_t count_partitions(const requested_group *in, const struct share_gr
 		n += 1 + in->topics[i].n_partitions;
 	for (int32_t i = 0; in->n_topics < 0 && i < s->n_topics; i++)
 		n += 1 + s->topics[i].n_partitions;
-	return n;
+	return n * (int64_t)(1 + in->group_id.n / GROUP_ID_UNIT_BYTES);
 }
 
 static void add_group(struct description *d, const requested_group *in,

@@ -4,9 +4,12 @@
 #include "broker/api/handlers.h"
 #include "broker/client/authz.h"
 #include "broker/coord/txn/txns.h"
+#include "common/base/order.h"
 #include "common/meta/topic_pattern.h"
 #include "kafka/describe_transactions.h"
 #include "kafka/list_transactions.h"
+
+#include <stdlib.h>
 
 static void describe_prepare(struct group_request *g)
 {
@@ -59,22 +62,40 @@ static void list_refused(struct group_request *g, enum kerr e)
 		((struct list_transactions_response *)g->q->out)->error_code = (int16_t)e;
 }
 
-/* States that nobody has are told, and are no error. */
-static void tell_unknown(struct req *q)
+/* Unknown states are reported, and are no error. */
+static uint32_t parse_states(struct req *q)
 {
 	const struct list_transactions_request *in = q->in;
 	struct list_transactions_response *out = q->out;
+	uint32_t states = in->n_state_filters > 0 ? 0 : UINT32_MAX;
 
 	out->unknown_state_filters = ARENA_NEW(q, struct str, in->n_state_filters);
 	for (int32_t i = 0; i < in->n_state_filters; i++) {
-		bool is_known = false;
+		uint32_t bit = 0;
+
 		for (int s = TXN_EMPTY; s <= TXN_COMPLETE_ABORT; s++)
-			is_known |= str_eq(in->state_filters[i],
-					   str_of(txn_state_name((enum txn_state)s)));
-		if (!is_known)
+			if (str_eq(in->state_filters[i], str_of(txn_state_name((enum txn_state)s))))
+				bit = 1u << s;
+		states |= bit;
+		if (!bit)
 			out->unknown_state_filters[out->n_unknown_state_filters++] =
 				in->state_filters[i];
 	}
+	return states;
+}
+
+static int64_t *sort_producer_ids(struct req *q)
+{
+	const struct list_transactions_request *in = q->in;
+	int32_t n = in->n_producer_id_filters;
+	int64_t *ids;
+
+	if (n <= 0)
+		return NULL;
+	ids = ARENA_NEW(q, int64_t, n);
+	memcpy(ids, in->producer_id_filters, sizeof(*ids) * (size_t)n);
+	qsort(ids, (size_t)n, sizeof(*ids), compare_i64s);
+	return ids;
 }
 
 static void search_over(struct req *q)
@@ -107,7 +128,8 @@ enum api_ret handle_list_transactions(struct req *q)
 	g->home = TXN_TOPIC;
 	g->arg = search;
 	search->filters = in;
-	tell_unknown(q);
+	search->states = parse_states(q);
+	search->producer_ids = sort_producer_ids(q);
 	if (in->transactional_id_pattern.n > 0) {
 		search->pattern = topic_pattern_new(in->transactional_id_pattern, why, sizeof(why));
 		if (!search->pattern) {

@@ -18,6 +18,7 @@
 #include "kafka/weir_control.h"
 
 #define WAIT_MS 60000
+#define UNPACKED_BYTES_MAX ((size_t)256 << 20)
 
 static bool is_for_tools(const Weir__Request *);
 static bool is_look(const Weir__Request *);
@@ -27,13 +28,24 @@ static enum api_ret check_authz(struct req *, const Weir__CheckAuthz *);
 static enum api_ret read_known(struct req *, const Weir__ReadSnapshot *);
 static void answer(struct forward *);
 
+/* A payload that filled the request's memory would leave none for the refusal. */
+static Weir__Request *unpack_request(struct arena *a, struct str payload)
+{
+	size_t bytes_max = a->max_bytes;
+	Weir__Request *m;
+
+	a->max_bytes = size_min(bytes_max, a->used_bytes + UNPACKED_BYTES_MAX);
+	m = ctl_unpack(&weir__request__descriptor, a, (const uint8_t *)payload.at, payload.n);
+	a->max_bytes = bytes_max;
+	return m;
+}
+
 enum api_ret handle_weir_control(struct req *q)
 {
 	const struct weir_control_request *in = q->in;
 	struct refusal why;
 	struct forward *f;
-	Weir__Request *m = ctl_unpack(&weir__request__descriptor, &q->arena,
-				      (const uint8_t *)in->payload.at, in->payload.n);
+	Weir__Request *m = unpack_request(&q->arena, in->payload);
 
 	if (!m || !pb_text_is_whole(&weir__request__descriptor, (const uint8_t *)in->payload.at,
 				    in->payload.n))

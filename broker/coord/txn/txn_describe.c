@@ -3,9 +3,12 @@
 
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
+#include "common/base/order.h"
 #include "common/meta/topic_pattern.h"
 #include "kafka/describe_transactions.h"
 #include "kafka/list_transactions.h"
+
+#include <stdlib.h>
 
 static void fill_topics(const struct txn *t, struct arena *a,
 			struct describe_transactions_response_transaction_state *out)
@@ -48,12 +51,11 @@ static bool is_wanted(const struct txn_search *search, const struct coord_txn *t
 {
 	const struct list_transactions_request *in = search->filters;
 	const struct txn_status *s = &t->core.now;
-	bool by_state = in->n_state_filters <= 0, by_id = in->n_producer_id_filters <= 0;
+	bool by_state = search->states & (1u << s->state);
+	bool by_id = in->n_producer_id_filters <= 0 ||
+		     bsearch(&s->producer_id, search->producer_ids,
+			     (size_t)in->n_producer_id_filters, sizeof(int64_t), compare_i64s);
 
-	for (int32_t i = 0; i < in->n_state_filters; i++)
-		by_state |= str_eq(in->state_filters[i], str_of(txn_state_name(s->state)));
-	for (int32_t i = 0; i < in->n_producer_id_filters; i++)
-		by_id |= in->producer_id_filters[i] == s->producer_id;
 	if (in->duration_filter >= 0 &&
 	    (s->started_ms < 0 || now_ms - s->started_ms <= in->duration_filter))
 		return false;

@@ -390,29 +390,14 @@ static void write_next(struct coord_txn *t, const struct txn_answer *next, struc
 	coord_write(t->at, &w->write);
 }
 
-/* After a record that could not be written. */
-static void go_on(void *arg)
-{
-	struct coord_txn *t = arg;
-
-	if (txn_is_ending(t->core.now.state) && !t->work->ending)
-		coord_txn_ended(t);
-	else
-		turn(t);
-}
-
 /* Where the next transaction waits, its first record goes along with the last of this one.  Should
  * both be lost, another coordinator sends markers once more that end nothing. */
-void coord_txn_ended(struct coord_txn *t)
+static void complete(struct coord_txn *t)
 {
 	const struct coord_request *a = LIST_FIRST(&t->work->asks, struct coord_request, node);
 	struct txn_answer next = txn_complete(&t->core, env_wall_ms(t->at->env));
 	struct shard *s = t->at->p->shard;
-	struct counts *counts = &s->counts;
 
-	metric_add(t->core.now.state == TXN_PREPARE_COMMIT ? &counts->txns_committed
-							   : &counts->txns_aborted,
-		   1);
 	txn_history_note_end(
 		&t->history, &t->core, s->image,
 		i64_max(s->dynamic.trash_retention_ms, s->retention.v[RETENTION_TXN_ID_MS]));
@@ -424,6 +409,27 @@ void coord_txn_ended(struct coord_txn *t)
 	txn_take(&t->core, &next.next, next.last_epoch);
 	turn(t);
 	ASSERT(t->work->is_writing);
+}
+
+/* After a record that could not be written. */
+static void go_on(void *arg)
+{
+	struct coord_txn *t = arg;
+
+	if (txn_is_ending(t->core.now.state) && !t->work->ending)
+		complete(t);
+	else
+		turn(t);
+}
+
+void coord_txn_ended(struct coord_txn *t)
+{
+	struct counts *counts = &t->at->p->shard->counts;
+
+	metric_add(t->core.now.state == TXN_PREPARE_COMMIT ? &counts->txns_committed
+							   : &counts->txns_aborted,
+		   1);
+	complete(t);
 }
 
 /* ---- with the leadership --------------------------------------------------------------------- */
@@ -589,6 +595,10 @@ static void on_look(void *arg)
 		struct txn_answer d = txn_time_out(&w->of->core, time_for_timeout(c, w));
 		if (d.verdict != TXN_FENCE || w->is_writing)
 			continue;
+		if (coord_has_large_batch(c)) { /* all together might never fit a batch */
+			timer_after_ms(c->env, &txns_of(c)->check, AGAIN_MS);
+			return;
+		}
 		log_warn("txn", "a transaction was open for longer than its timeout and is aborted",
 			 F_STR("id", coord_txn_id(w->of)),
 			 F_I64("timeout_ms", w->of->core.now.timeout_ms),

@@ -46,6 +46,8 @@ void coord_txn_ask(struct coord *, struct coord_request *);
 void coord_txn_describe(struct coord *, struct coord_request *);
 struct txn_search { /* `in`; out: of ListTransactions, where those of this coordinator are added */
 	const struct list_transactions_request *filters;
+	uint32_t states;       /* a bit for each enum txn_state that is wanted */
+	int64_t *producer_ids; /* the filter's, ascending */
 	const struct topic_pattern *pattern; /* of the id; NULL: any */
 };
 void coord_txn_list(struct coord *, struct coord_request *);

@@ -109,7 +109,7 @@ void read_op_release(struct read_op *op)
 	op->cached = NULL;
 	mem_free(op->aborted);
 	op->aborted = NULL;
-	op->n_aborted = 0;
+	op->n_aborted = op->n_searched = 0;
 	producer_sync_release(op);
 }
 
@@ -402,10 +402,12 @@ static bool know_transactions(const struct read_call *c, struct read_op *op, str
 
 static void tell_aborted(struct read_op *op, const struct aborted *all)
 {
-	int32_t first, n = aborted_within(all, op->offset, op->data.next_offset, &first);
+	int32_t first, n;
 
-	if (op->data.n == 0 || n == 0)
+	if (op->data.n == 0 ||
+	    (n = aborted_within(all, op->offset, op->data.next_offset, &first)) == 0)
 		return;
+	op->n_searched = n;
 	op->aborted = mem_alloc((size_t)n * sizeof(op->aborted[0]));
 	for (int32_t i = first; i < first + n; i++)
 		if (all->v[i].first_offset < op->data.next_offset)

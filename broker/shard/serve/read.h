@@ -40,7 +40,7 @@ struct read_op {
 	enum kerr error;
 	int64_t high_watermark, last_stable, log_start;
 	struct aborted_txn *aborted; /* heap, released with the file; of committed_only */
-	int32_t n_aborted;
+	int32_t n_aborted, n_searched; /* the latter: rows that were searched for them */
 	struct epoch_entry diverging; /* epoch EPOCH_NONE: none */
 	int32_t leader, leader_epoch_now;
 	int32_t preferred_replica; /* the follower from which the consumer should read; -1: none */
@@ -121,7 +121,7 @@ bool read_op_has_news(const struct read_op *, int64_t high_watermark, int64_t lo
 
 /* read_limit.c: the room that is left in a response. */
 struct read_budget {
-	int64_t left;
+	int64_t left, n_searched;
 	bool has_records, is_full;
 };
 /* Charges the next partition of the response; returns how many of its bytes there is room for. */

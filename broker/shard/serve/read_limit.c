@@ -15,6 +15,9 @@
 #include "broker/shard/tier/remote_read.h"
 #include "common/base/mark.h"
 
+/* Aborted transactions do not count in max_bytes, and one small batch can have very many. */
+#define ABORTED_ROWS_MAX 1000000
+
 int64_t read_budget_take(struct read_budget *b, const struct read_op *op)
 {
 	bool is_tight = b->left < op->max_bytes;
@@ -29,6 +32,8 @@ int64_t read_budget_take(struct read_budget *b, const struct read_op *op)
 	b->left -= n;
 	b->has_records |= n > 0;
 	b->is_full = b->has_records && is_tight && (op->has_rest || n < op->data.n);
+	b->n_searched += op->n_searched;
+	b->is_full |= b->has_records && b->n_searched > ABORTED_ROWS_MAX;
 	return n;
 }
 
