@@ -81,7 +81,8 @@ static void copy_own_headers(struct codec_buf *to, struct record *r)
 	}
 }
 
-static void add_headers(struct codec_buf *to, struct record *r, const struct dead_letter *l)
+static void add_headers(struct codec_buf *to, struct record *r, const struct dead_letter *l,
+			const char *omitted)
 {
 	copy_own_headers(to, r);
 	add_header(to, r, HEADER("topic"), l->topic);
@@ -93,8 +94,8 @@ static void add_headers(struct codec_buf *to, struct record *r, const struct dea
 		   l->cause == DEAD_LETTER_REJECTED
 			   ? STR("A consumer rejected the record.")
 			   : STR("The record reached the delivery limit."));
-	if (l->omitted)
-		add_header(to, r, HEADER("copy.omitted"), str_of(l->omitted));
+	if (omitted)
+		add_header(to, r, HEADER("copy.omitted"), str_of(omitted));
 }
 
 /* A compacted topic refuses a record without a key; under this one no other dead letter is lost. */
@@ -113,9 +114,16 @@ static struct str make_key(struct codec_buf *to, const struct dead_letter *l)
 bool dead_letter_batch_add(struct dead_letter_batch *b, const struct dead_letter *l)
 {
 	struct record r = l->original ? *l->original : (struct record){ 0 };
+	const char *omitted = l->omitted;
 
+	/* Compaction would delete a letter without a value as a tombstone.  The header keeps the
+	 * empty value from being taken for a copy. */
+	if (b->needs_keys && !l->original) {
+		r.value = STR("");
+		omitted = omitted ? omitted : "The group does not copy records.";
+	}
 	r.timestamp_ms = b->now_ms;
-	add_headers(&b->headers, &r, l);
+	add_headers(&b->headers, &r, l, omitted);
 	if (b->needs_keys && str_null(r.key))
 		r.key = make_key(&b->key, l);
 	if (b->n_letters > 0 &&

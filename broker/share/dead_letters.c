@@ -62,6 +62,7 @@ struct letter_queue {
 	struct replay *replay;
 	bool reads_one_batch; /* after damage was met, so that other records keep their copies */
 	int64_t read_end;     /* of such a read; else 0 */
+	int64_t log_end;      /* when the read began: later records wait for the next read */
 	bool is_local;
 	struct append_call append;
 	struct append_op append_op;
@@ -403,7 +404,10 @@ static void advance_cursor(struct letter_queue *q)
 	if (end <= q->cursor->op->last)
 		return;
 	q->cursor = get_pending(q, q->cursor->node.next);
-	if (q->cursor && q->replay && (q->cursor->next < end || q->cursor->next - end > GAP_MAX))
+	if (!q->cursor || !q->replay)
+		return;
+	if (q->cursor->next < end || q->cursor->next - end > GAP_MAX ||
+	    q->cursor->op->last >= q->log_end)
 		q->cursor = NULL;
 }
 
@@ -452,22 +456,31 @@ static void take_record(void *arg, const struct batch *b, const struct record *r
 		send_batch(q);
 }
 
+static bool is_damage(enum err e)
+{
+	return e == ERR_CORRUPT || e == ERR_LIMIT || e == ERR_UNSUPPORTED;
+}
+
+static void retry_read(struct letter_queue *q)
+{
+	retry_later(q, false,
+		    "the records to copy cannot be read: check this broker's disks and its limit "
+		    "of open files, or a tiered topic's object store");
+}
+
 static void end_read(void *arg, enum err e)
 {
 	struct letter_queue *q = arg;
-	bool is_damaged = e == ERR_CORRUPT || e == ERR_LIMIT || e == ERR_UNSUPPORTED;
 
 	q->replay = NULL;
-	if (e && !is_damaged) {
-		retry_later(q, false,
-			    "the records to copy cannot be read: check this broker's disks and its "
-			    "limit of open files, or a tiered topic's object store");
+	if (e && !is_damage(e)) {
+		retry_read(q);
 	} else if (e && !q->reads_one_batch) {
 		q->reads_one_batch = true;
 		end_attempt(q, 0);
 	} else {
 		add_letters_without_copy(q, q->read_end ? q->read_end : q->cursor->op->last + 1,
-					 is_damaged ? DAMAGED : DELETED);
+					 e ? DAMAGED : DELETED);
 		send_batch(q);
 	}
 }
@@ -490,18 +503,24 @@ static enum err find_batch_end(const struct partition *p, int64_t from, int64_t 
 static void start_read(struct letter_queue *q)
 {
 	static const struct replay_ops ops = { take_record, end_read };
-	struct plog *log = q->source->log;
 	int64_t from = i64_max(q->cursor->next, partition_get_start(q->source));
+	enum err e = ERR_OK;
 
 	q->read_end = 0;
-	if (q->reads_one_batch && find_batch_end(q->source, from, &q->read_end) == ERR_PENDING) {
+	q->log_end = plog_end(q->source->log);
+	if (q->reads_one_batch)
+		e = find_batch_end(q->source, from, &q->read_end);
+	if (e == ERR_PENDING) {
 		end_attempt(q, PAUSE_MIN_MS);
+		return;
+	}
+	if (e && e != ERR_NOT_FOUND && !is_damage(e)) {
+		retry_read(q);
 		return;
 	}
 	q->stage = QUEUE_READING;
 	hold_bytes(q, READ_BYTES);
-	q->replay =
-		replay_start(q->source, from, q->read_end ? q->read_end : plog_end(log), &ops, q);
+	q->replay = replay_start(q->source, from, q->read_end ? q->read_end : q->log_end, &ops, q);
 }
 
 static void build_batch(struct letter_queue *q)

@@ -116,10 +116,30 @@ def a_record_that_cannot_be_copied_still_gets_its_dead_letter():
             consumer.settle(records, REJECT)
             wait_until_archived(c, len(values))
         letters = read_letters(c)
-        expect_eq([letters[n].value() for n in sorted(letters)], [None, b"small", None, *values[3:]], "the copies")
+        expect_eq([letters[n].value() for n in sorted(letters)], [b"", b"small", b"", *values[3:]], "the copies")
         expect_eq({n: get_omission(m) for n, m in letters.items() if get_omission(m)},
                   {0: "The record no longer exists.", 2: "The record is too large for this topic."}, "omissions")
         expect_eq(letters[1].key(), b"g:t:0:1", "the key that a compacted topic needs")
+
+
+@test
+def compaction_keeps_dead_letters_without_a_copy():
+    def has_lost_tombstone():
+        send_ok(writer, "dlq.t", b"rolls the segment", key=b"filler")
+        return b"tombstone" not in [m.key() for m in read_all(c, "dlq.t")]
+
+    with Cluster(1, conf={**SHARE_CONF, "log.cleaner.backoff.ms": 100}, controller_conf=NEVER_FENCED) as c:
+        c.create("t", rf=1)
+        c.create("dlq.t", rf=1, cleanup_policy="compact", segment_ms=100, delete_retention_ms=1, min_cleanable_dirty_ratio=0, **ACCEPTS)
+        configure(c, copies=False)
+        produce(c, [{"value": "v"}] * 2)
+        with ShareConsumer(c, "g", "t") as consumer:
+            consumer.settle(consumer.take(2), REJECT)
+            wait_until_archived(c, 2)
+        writer = producer(c)
+        send_ok(writer, "dlq.t", None, key=b"tombstone")
+        wait_for(has_lost_tombstone, 60, "the removal of a later tombstone")
+        expect_eq([m.key() for m in read_all(c, "dlq.t") if m.headers()], [b"g:t:0:0", b"g:t:0:1"], "the dead letters")
 
 
 @test

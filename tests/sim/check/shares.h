@@ -97,7 +97,7 @@ struct sim_share_group {
 	int n_lost;
 	struct sim_share_doubt *doubts;
 	int n_doubts;
-	int64_t n_deliveries, n_confirmed, n_dead_letters;
+	int64_t n_deliveries, n_confirmed, n_dead_letters, n_dead_copies;
 };
 
 /* ---- shares.c -------------------------------------------------------------------------------- */

@@ -305,6 +305,7 @@ static void check_dead_letter(struct cluster *c, const struct record *letter)
 	p = sim_share_find(g, t->id, (int32_t)read_number(letter, "__dlq.errors.partition"));
 	r = sim_share_find_record(p, offset);
 	g->n_dead_letters++;
+	g->n_dead_copies += !str_null(letter->value);
 	if (!r)
 		return;
 	r->has_dead_letter = true;

@@ -3,6 +3,8 @@
 #include "tests/sim/scenes/lib/scene_group.h"
 #include "tests/sim/scenes/lib/scene_share.h"
 
+#include <stdio.h>
+
 #define LOCK_MS 400 /* shorter than the timeout of a write */
 
 static const struct sim_share_options usual, short_locks = { .lock_ms = LOCK_MS },
@@ -327,6 +329,27 @@ static void the_last_delivery_ends_in_a_dead_letter(struct stage *s)
 	close_share_group(s);
 }
 
+/* Records are produced and rejected while an earlier one is being read for its dead letter. */
+static void a_slow_read_costs_no_dead_letter_its_copy(struct stage *s)
+{
+	enum { RECORDS = 20 };
+
+	open_share_group(s, &dead_letters);
+	slow_jobs(s, 200);
+	for (int i = 0; i < RECORDS; i++) {
+		char record[8], held[16];
+
+		(void)snprintf(record, sizeof(record), "M%d", i);
+		(void)snprintf(held, sizeof(held), "%s:1", record);
+		acked(s, record, ALL);
+		fetch_until_held(s, S0, X, held);
+		confirm_ack(s, S0, X, record, ACK_REJECT);
+	}
+	wait_stored_start(s, RECORDS);
+	expect(s, count_dead_copies(s) == count_dead_letters(s), "a copy in each dead letter");
+	close_share_group(s);
+}
+
 #define SCENE(name) { #name, name }
 const struct scene share_scenes[] = {
 	SCENE(the_log_start_passes_a_write_that_fails),
@@ -346,5 +369,6 @@ const struct scene share_scenes[] = {
 	SCENE(the_state_outlasts_the_group_coordinator),
 	SCENE(a_leader_dies_before_its_dead_letter_is_committed),
 	SCENE(the_last_delivery_ends_in_a_dead_letter),
+	SCENE(a_slow_read_costs_no_dead_letter_its_copy),
 	{ NULL, NULL },
 };

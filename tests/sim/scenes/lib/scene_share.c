@@ -354,6 +354,11 @@ int64_t count_dead_letters(struct stage *s)
 	return get_group(s)->n_dead_letters;
 }
 
+int64_t count_dead_copies(struct stage *s)
+{
+	return get_group(s)->n_dead_copies;
+}
+
 static void on_described(void *stage, enum err e, const void *reply)
 {
 	const struct describe_share_group_offsets_response *r = reply;

@@ -37,4 +37,5 @@ int find_share_coordinator(struct stage *); /* W or V; waits until it has loaded
 int64_t get_stored_start(struct stage *);   /* as __share_group_state has committed it */
 void wait_stored_start(struct stage *, int64_t);
 int64_t count_dead_letters(struct stage *);
+int64_t count_dead_copies(struct stage *); /* dead letters with their record's value */
 int64_t describe_share_lag(struct stage *); /* by DescribeShareGroupOffsets */
