@@ -228,6 +228,7 @@ static void clear_row(struct meta_row *row)
 		(to)->description = (from)->description;                                           \
 		(to)->uploaded_ms = (from)->uploaded_ms;                                           \
 		(to)->deleted_ms = (from)->deleted_ms;                                             \
+		(to)->trash_floor_ms = (from)->trash_floor_ms;                                     \
 		(to)->trash_ms = (from)->trash_ms;                                                 \
 	} while (0)
 
@@ -236,6 +237,7 @@ Weir__RemoteLogRecord remote_log_make_record(const struct remote_log *r)
 	Weir__RemoteLogRecord m = WEIR__REMOTE_LOG_RECORD__INIT;
 
 	COPY_FIELDS(&m, r);
+	m.has_trash_floor_ms = r->trash_floor_ms > 0;
 	m.topic_id = uuid_bytes(&r->topic_id);
 	m.deleted_name = (char *)(uintptr_t)r->deleted_name.at;
 	return m;

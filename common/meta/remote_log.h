@@ -50,6 +50,7 @@ struct remote_log { /* a row of image.remote_logs, which is sorted by topic id a
 	int64_t uploaded_ms;    /* when the last segment was committed, or the log was opened */
 	int64_t deleted_ms;     /* when its topic was deleted; 0: it exists */
 	int64_t trash_ms;       /* of a deleted topic: its time in the trash; -1: the broker's */
+	int64_t trash_floor_ms; /* with -1: the broker's value at the deletion; 0: not recorded */
 	struct str deleted_name;
 	Weir__RemoteTxns *open_txns; /* for a leader that has lost their markers; NULL: none */
 	struct remote_pages segments, garbage; /* use the functions below */

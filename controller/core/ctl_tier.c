@@ -210,6 +210,16 @@ static struct kerr_why raise_start(struct change *c, const Weir__AlterTier *m)
 	return fine;
 }
 
+/* Only a broker knows its own log.trash.retention.ms. */
+static struct kerr_why set_trash_floor(struct change *c, const Weir__AlterTier *m)
+{
+	if (!c->was->deleted_ms)
+		return INVALID("the topic is not deleted");
+	c->to.has_trash_floor_ms = true;
+	c->to.trash_floor_ms = m->keep_ms;
+	return fine;
+}
+
 /* The checkpoint goes last, or an older index would describe the log as if it still existed. */
 static struct kerr_why close_log(struct change *c, const struct image_topic *t, int64_t keep_ms)
 {
@@ -263,6 +273,7 @@ static struct kerr_why take_action(struct change *c, const struct image_topic *t
 	case WEIR__TIER_ACTION__TIER_COMMIT: return commit_upload(c, m);
 	case WEIR__TIER_ACTION__TIER_RAISE_START: return raise_start(c, m);
 	case WEIR__TIER_ACTION__TIER_CLOSE: return close_log(c, t, m->keep_ms);
+	case WEIR__TIER_ACTION__TIER_KEEP: return set_trash_floor(c, m);
 	default: return INVALID("this controller does not know action %d", (int)m->action);
 	}
 }
@@ -361,6 +372,8 @@ void emit_remote_undeletion(struct ctl_result *r, struct uuid topic_id)
 		c->to.description = 0;
 		c->to.deleted_ms = 0;
 		c->to.trash_ms = -1;
+		c->to.has_trash_floor_ms = false;
+		c->to.trash_floor_ms = 0;
 		c->to.deleted_name = NULL;
 		emit_change(c);
 	}

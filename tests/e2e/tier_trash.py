@@ -66,6 +66,22 @@ def undelete_refuses_when_the_remote_records_are_gone():
 
 
 @test
+def a_lowered_retention_spares_topics_that_are_already_deleted():
+    with Tiered(1) as c:
+        fill(c, "t")
+        objects = set(c.list_objects(".log"))
+        c.weir("topics", "delete", "t", "--yes")
+        fill(c, "witness")
+        c.weir("configs", "set", "brokers/1", "log.trash.retention.ms=1")
+        c.kill(1)
+        c.restart(1)
+        c.weir("topics", "delete", "witness", "--yes")
+        wait_for(lambda: set(c.list_objects(".log")) <= objects, 60, "the objects of a later deletion to go")
+        c.weir("topics", "undelete", "t")
+        expect_eq(read_records(c, "t"), RECORDS, "the records")
+
+
+@test
 def purges_reach_the_store():
     with Tiered(1) as c:
         fill(c, "t")

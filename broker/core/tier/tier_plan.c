@@ -361,6 +361,15 @@ static struct tier_request plan_close(const struct tier_state *s, const struct t
 				      .reason = f->topic ? "switched off" : "topic deleted" };
 }
 
+/* As with a local entry, a retention that is lowered after the deletion does not apply. */
+static bool needs_trash_floor(const struct tier_facts *f)
+{
+	const struct remote_log *r = f->remote;
+
+	return r->is_open && r->deleted_ms && r->trash_ms < 0 && r->trash_floor_ms == 0 &&
+	       f->trash_ms > 0;
+}
+
 /* Requests that hold a slot go first, so that frequent trims cannot starve them. */
 struct tier_request tier_plan_request(const struct tier_state *s, const struct tier_facts *f)
 {
@@ -374,6 +383,9 @@ struct tier_request tier_plan_request(const struct tier_state *s, const struct t
 	} else if (f->has_upload_slot && !tier_owns_upload(s, f->remote)) {
 		q.action = TIER_BEGIN;
 		q.keep_ms = f->abandoned_ms;
+	} else if (needs_trash_floor(f)) {
+		q.action = TIER_KEEP;
+		q.keep_ms = f->trash_ms;
 	} else if (f->remote->is_open) {
 		if (f->topic)
 			q = plan_start(s, f);

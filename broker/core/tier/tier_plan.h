@@ -91,7 +91,8 @@ enum tier_action {
 	TIER_COMMIT,
 	TIER_RAISE_START,
 	TIER_CLOSE,
-	TIER_FORGET
+	TIER_FORGET,
+	TIER_KEEP
 };
 struct tier_request {
 	enum tier_action action;

@@ -99,6 +99,8 @@ bool task_collect_facts(const struct tier_task *t, struct tier_facts *f)
 	};
 	f->trash_ms = !t->p && f->remote->trash_ms >= 0 ? f->remote->trash_ms
 							: trash_retention_choose(s, f->topic);
+	if (!t->p && f->remote->trash_ms < 0)
+		f->trash_ms = i64_max(f->trash_ms, f->remote->trash_floor_ms);
 	if (!t->p)
 		return true;
 	if (!f->topic || !partition_is_leader(t->p) || t->p->discarding.is_cutting ||
