@@ -4,9 +4,10 @@ import json
 import subprocess
 from pathlib import Path
 
+from backup import Stepped
 from lib.cluster import WEIR, expect, expect_eq, main, test, wait_for
 from lib.mirror_groups import commit
-from lib.tier import Tiered, make_value, read_records, write_records
+from lib.tier import LATEST, Tiered, get_offset, make_value, read_records, write_records
 from tier_control import wait_finding
 
 UNREACHABLE, PARTLY, UNSAFE, MISSING = 3, 4, 6, 7
@@ -121,6 +122,26 @@ def a_default_of_compaction_reaches_no_restored_topic():
             write_records(c, topic, [100])    # a compacted topic would refuse a record without a key
             c.wait_uploaded(topic, 101)
             expect(read_records(c, topic) == [(n, make_value(n)) for n in range(101)], f"the records of {topic}")
+
+
+@test
+def an_interrupted_restore_resumes_after_local_retention():
+    with Tiered(1) as c:
+        c.create_tiered("t", local_retention_ms=1, internal_segment_bytes=None)
+        for n in range(8):
+            write_records(c, "t", [n], size=900000)
+        c.weir("backup", "create", f"{c.dir}/backup", "t")
+        restore = ("restore", f"{c.dir}/backup", "t", "--as", "back")
+        with Stepped(c, "WeirAppend", 3, *restore):
+            pass
+        end = get_offset(c, "back", LATEST)
+        expect(0 < end < 8, f"the killed restore has written {end} records")
+        c.wait_uploaded("back", end)
+        c.create_tiered("witness", local_retention_ms=1)
+        write_records(c, "witness", [0])
+        c.wait_only_remote("witness", 1)
+        c.weir("backup", *restore)
+        expect(read_records(c, "back") == [(n, make_value(n, 900000)) for n in range(8)], "the restored records differ")
 
 
 main()

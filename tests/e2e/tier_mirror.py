@@ -294,5 +294,21 @@ def a_tiered_copy_of_a_compacted_source_misses_no_tombstone():
         mirror.run(copy, "verify", "m")
 
 
+@test
+def the_restore_of_a_tiered_copy_ignores_compaction_too():
+    with Cluster(1, mirror.CONF) as source, Tiered(1) as copy:
+        source.create("t", rf=1)
+        start_tiered_copy(copy, source)
+        source.weir("configs", "set", "topics/t", "cleanup.policy=compact", "--yes")
+        wait_for(lambda: "compact" in copy.weir("configs", "get", "topics/t", "cleanup.policy").stdout, 30, "the policy")
+        p = producer(source)
+        for n in range(4):
+            send_ok(p, "t", b"%d" % n, key=b"same")
+            copy.wait_uploaded("t", n + 1)
+        copy.weir("tier", "restore", "t", "--as", "back", "--backlog", "1")
+        expect_eq(read_records(copy, "back"), [(n, b"%d" % n) for n in range(4)], "the restored records")
+        expect("compact" not in copy.weir("configs", "get", "topics/back", "cleanup.policy").stdout, "the restored topic is compacted")
+
+
 if __name__ == "__main__":
     main()

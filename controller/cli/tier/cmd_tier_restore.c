@@ -182,6 +182,9 @@ static void copy_configs(struct tier_restore *r, const Weir__TierIndex *from,
 		bool is_tiering = str_has_prefix(name, STR("remote.")) ||
 				  str_has_prefix(name, STR("local.retention."));
 
+		/* A mirror's tiered copy has its source's policy, and ignores compaction. */
+		if (str_eq(name, STR("cleanup.policy")))
+			value = topic_conf_drop_compaction(value);
 		if (str_eq(name, STR("remote.log.copy.disable")) && can_tier)
 			restore_add_note(&r->run, t,
 					 STR("remote.log.copy.disable is not restored"));
