@@ -300,6 +300,25 @@ def a_run_that_loses_a_wanted_topic_deletes_no_generation():
 
 
 @test
+def a_partial_generation_hides_no_topic_from_later_runs_or_restores():
+    with tempfile.TemporaryDirectory() as d, cluster() as c:
+        for name in "lost", "other":
+            c.create(name, rf=1)
+            write(c, name, ["saved"])
+        backup(c, "create", d, "--keep", "1")
+        write(c, "lost", ["new"])
+        with Stepped(c, "ListOffsets", 1, "create", d, "lost") as run:
+            c.weir("topics", "delete", "lost", "--yes")
+            run.finish(code=4)
+        c.weir("topics", "delete", "other", "--yes")
+        done = c.weir("backup", "restore", d, check=False)
+        expect(done.returncode == 4 and "is partial" in done.stderr, f"a restore of everything: {done}")
+        backup(c, "create", d, "other")
+        backup(c, "restore", d, "lost")
+        expect_eq(values(c, "lost"), [b"saved"], "the topic that the partial generation lacks")
+
+
+@test
 def compaction_during_a_run_loses_no_key():
     with tempfile.TemporaryDirectory() as d, cluster() as c:
         c.create("table", rf=1, **TABLE)

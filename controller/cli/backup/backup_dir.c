@@ -259,7 +259,7 @@ static int sync_partition(struct backup_dir *d, const Weir__BackupTopic *t, size
 	for (size_t i = 0; i < p->n_files; i++) {
 		bool is_new = p->files[i]->generation == generation;
 
-		if (!is_new && was && p->files[i]->end_offset <= was->end_offset)
+		if (!is_new && (!was || p->files[i]->end_offset <= was->end_offset))
 			continue;
 		backup_file_path(d, t->name, (int32_t)number, p->files[i], path);
 		if (!sync_path(path))

@@ -260,6 +260,12 @@ static int compare_topics(const void *a, const void *b)
 		      (*(Weir__BackupTopic *const *)b)->name);
 }
 
+static void sort_topics(Weir__BackupManifest *m)
+{
+	if (m->n_topics > 0)
+		qsort(m->topics, m->n_topics, sizeof(Weir__BackupTopic *), compare_topics);
+}
+
 /* A run of all topics may lose one as if it had been deleted before.  But a generation that lacks
  * a named topic, or one that exists again, must not replace the older ones. */
 static void leave_out_deleted_topic(struct create_run *r, const char *name)
@@ -273,6 +279,39 @@ static void leave_out_deleted_topic(struct create_run *r, const char *name)
 	}
 	fprintf(stderr, "%s is left out: it was deleted during the backup\n", name);
 	r->next.has_is_partial = r->next.is_partial = true;
+}
+
+/* A partial generation lacks topics that earlier ones have.  Without them this run's generation
+ * would count as complete, and replace their last copies. */
+static void keep_left_out_topics(struct create_run *r)
+{
+	Weir__BackupManifest *m = r->previous;
+
+	for (int n = r->dir.n_earlier; m && m->is_partial && n > 0; n--) {
+		int64_t generation = r->dir.earlier[n - 1];
+		const char *problem = backup_dir_read_manifest(&r->dir, generation, &m);
+		const Weir__BackupManifest sorted = r->next;
+
+		if (problem) {
+			fprintf(stderr,
+				"topics of generation %lld may be left out: %s; back up all "
+				"topics\n",
+				(long long)generation, problem);
+			r->next.has_is_partial = r->next.is_partial = true;
+			return;
+		}
+		for (size_t i = 0; i < m->n_topics; i++) {
+			Weir__BackupTopic *t = m->topics[i];
+
+			if (is_chosen(r->cli, str_of(t->name)) ||
+			    backup_topic_named(&sorted, t->name))
+				continue;
+			fprintf(stderr, "note: %s is kept as generation %lld has it\n", t->name,
+				(long long)generation);
+			BACKUP_PUSH(&r->cluster.mem, r->next.topics, r->next.n_topics, t);
+		}
+		sort_topics(&r->next);
+	}
 }
 
 /* Topics that this run did not name stay as the previous generation has them. */
@@ -298,9 +337,9 @@ static void finish_manifest(struct create_run *r, struct out *o)
 				"note: %s is gone; generation %lld is the last that has it\n",
 				t->name, (long long)r->previous->generation);
 	}
-	if (r->next.n_topics > 0)
-		qsort(r->next.topics, r->next.n_topics, sizeof(Weir__BackupTopic *),
-		      compare_topics);
+	sort_topics(&r->next);
+	if (r->cli->n_args > 1)
+		keep_left_out_topics(r);
 }
 
 static int write_generation(struct create_run *r)

@@ -613,6 +613,18 @@ static void print_targets(struct restore_run *r, const char *result)
 	out_end(&o);
 }
 
+/* A partial generation is enough only if the user chose it, or named its topics. */
+static int check_generation_complete(const struct restore_run *r)
+{
+	if (!r->manifest->is_partial || r->cli->n_args > 1 || cli_flag(r->cli, "generation"))
+		return CLI_OK;
+	return cli_fail(
+		r->cli, CLI_PARTLY,
+		"generation %lld is partial, so earlier ones may have more topics; see: weir "
+		"backup list %s",
+		(long long)r->manifest->generation, r->dir.path);
+}
+
 /* A copy under a new name is usually made while the groups read the original. */
 static int finish_restore(struct restore_run *r)
 {
@@ -631,7 +643,7 @@ static int finish_restore(struct restore_run *r)
 				"the topics are restored; stop the groups' consumers and run the "
 				"command again, or run it with --no-offsets");
 	remove_marks(r);
-	return CLI_OK;
+	return check_generation_complete(r);
 }
 
 static int run_restore(struct restore_run *r)
@@ -648,7 +660,7 @@ static int run_restore(struct restore_run *r)
 		for (size_t i = 0; i < r->n_targets; i++)
 			(void)final_configs(r, &r->targets[i], NULL); /* for its notes */
 		print_targets(r, "would be restored");
-		return CLI_OK;
+		return check_generation_complete(r);
 	}
 	if ((code = fill_topics(r)) ||
 	    (!cli_switch(r->cli, "no-offsets") && (code = restore_offsets(r))) ||

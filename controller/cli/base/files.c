@@ -162,20 +162,25 @@ enum err file_write_private(const char *path, struct str text, bool may_overwrit
 	return write_synced(path, text, may_overwrite, NULL);
 }
 
-enum err file_write_owned(const char *path, struct str text, struct file_access access)
+static enum err sync_parent(const char *path)
 {
-	enum err e = write_synced(path, text, true, &access);
 	char copy[PATH_BYTES];
+	enum err e;
 	int fd;
 
-	if (e)
-		return e;
 	(void)snprintf(copy, sizeof(copy), "%s", path);
 	if ((fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
 		return err_of(errno);
 	e = fsync(fd) == 0 ? ERR_OK : err_of(errno);
 	close(fd);
 	return e;
+}
+
+enum err file_write_owned(const char *path, struct str text, struct file_access access)
+{
+	enum err e = write_synced(path, text, true, &access);
+
+	return e ? e : sync_parent(path);
 }
 
 enum err dirs_make(const char *path)
@@ -190,8 +195,12 @@ enum err dirs_make(const char *path)
 			continue;
 		memcpy(part, path, i);
 		part[i] = '\0';
-		if (mkdir(part, 0755) != 0 && errno != EEXIST)
-			return err_of(errno);
+		if (mkdir(part, 0755) != 0) {
+			if (errno != EEXIST)
+				return err_of(errno);
+		} else if (sync_parent(part) == ERR_IO) { /* the parent need not be readable */
+			return ERR_IO;
+		}
 	}
 	return ERR_OK;
 }
