@@ -125,6 +125,7 @@ const char *flag_example(const struct flag *f)
 		{ "NAME,...", "topic,partition" },
 		{ "NAME|FILE", "default" },
 		{ "OFFSET", "100" },
+		{ "OFFSET|latest", "100" },
 		{ "OFFSET|TIME|latest", "100" },
 		{ "PATTERN", "%k=%s" },
 		{ "PORT", "19092" },

@@ -243,6 +243,26 @@ def trimmed_records_come_back_at_their_offsets_from_any_replica():
 
 
 @test
+def each_of_several_trims_with_gaps_can_be_restored():
+    def restore(name, *flags):
+        said = c.weir("trash", "restore", "t", "--as", name, *flags).stderr
+        return [offset for offset, _ in records(c, name)], said
+
+    with Cluster(1, conf=OFTEN) as c:
+        c.create("t", rf=1, retention_ms=3600000, internal_segment_bytes=1024)
+        for kept, end in (3, 3), (6, 10), (2, 13):
+            write(c, "t", kept, size=600)
+            c.weir("topics", "trim", "t", "--before", "latest", "--yes")
+            write(c, "t", 1, size=600, timestamp=1)
+            wait_for(lambda end=end: start_of(c, "t") == end + 1, 30, "routine retention")
+        offsets, said = restore("longest")
+        expect_eq(offsets, list(range(4, 10)), "the default")
+        expect("offsets 11 to 12" in said and "--at 12" in said, f"the warning: {said}")
+        expect_eq([restore(f"at-{at}", "--at", at)[0] for at in ("1", "10", "latest")], [[0, 1, 2], [11, 12], [11, 12]], "other ranges")
+        refused(c, USAGE, "an offset, or latest", "trash", "restore", "t", "--as", "bad", "--at", "soon")
+
+
+@test
 def a_shortened_retention_fills_the_trash_and_routine_retention_does_not():
     with Cluster(2, conf=OFTEN) as c:
         c.create("by-time", [[1, 2]], retention_ms=1000)

@@ -713,19 +713,23 @@ static void purge_selected(struct trash *t, int dir, struct operation *op)
 {
 	struct trash_row **rows = trash_index_sort(&t->dirs[dir].index);
 	uint32_t n = t->dirs[dir].index.rows.n;
+	const char *root = t->dirs[dir].index.root;
 	enum err e;
 
 	for (uint32_t i = 0; i < n; i++)
 		if (is_selected(op->request, &op->names, rows[i]) &&
 		    (e = remove_row(t, dir, rows[i], "purged")) && !op->error)
 			refuse(op, KERR_KAFKA_STORAGE_ERROR,
-			       arena_printf(&op->mem, "an entry in %s cannot be removed: %s",
-					    t->dirs[dir].index.root, err_text(e)));
+			       arena_printf(&op->mem, "an entry in %s cannot be removed: %s", root,
+					    err_text(e)));
 	mem_free(rows);
 	/* A power failure must not bring them back. */
-	if (t->dirs[dir].index.rows.n < n &&
-	    t->env->files->sync_dir(t->env, t->dirs[dir].index.root) == ERR_IO)
+	e = t->dirs[dir].index.rows.n < n ? t->env->files->sync_dir(t->env, root) : ERR_OK;
+	if (e == ERR_IO)
 		dirs_fail(t->broker->dirs, dir);
+	if (e && !op->error)
+		refuse(op, KERR_KAFKA_STORAGE_ERROR,
+		       arena_printf(&op->mem, "%s cannot be synced: %s", root, err_text(e)));
 	if (t->dirs[dir].index.has_staged)
 		atomic_store(&t->dirs[dir].has_changed, true);
 	atomic_store(&t->urgent_until_ms, env_mono_ms(t->env) + URGENT_MS);

@@ -313,6 +313,20 @@ static int restore_named(struct cli *cli, const struct view *v, const struct tra
 	return trash_restore_item(cli, v, list, item, name);
 }
 
+static int restore_chosen_run(struct cli *cli, const struct view *v, const struct trash_list *list)
+{
+	struct trash_item item = list->items[0];
+	const char *at = cli_flag(cli, "at");
+
+	item.has_at = at != NULL;
+	item.at = INT64_MAX;
+	if (at && item.kind != TRASH_KIND_START)
+		return cli_fail(cli, CLI_USAGE, "--at applies only to trimmed or expired records");
+	if (at && strcmp(at, "latest") != 0 && (parse_i64(str_of(at), &item.at) || item.at < 0))
+		return cli_fail(cli, CLI_USAGE, "--at takes an offset, or latest");
+	return restore_named(cli, v, list, &item);
+}
+
 static int restore_only_item(struct cli *cli, const struct view *v, struct trash_list *list)
 {
 	const struct image_topic *t = image_topic_named(v->image, str_of(cli->args[0]));
@@ -327,7 +341,7 @@ static int restore_only_item(struct cli *cli, const struct view *v, struct trash
 			"the trash has %d items of %s: name one by its ID, which weir trash "
 			"list %s shows",
 			list->n_items, cli->args[0], cli->args[0]);
-	return code ? code : restore_named(cli, v, list, &list->items[0]);
+	return code ? code : restore_chosen_run(cli, v, list);
 }
 
 static int cmd_trash_restore(struct cli *cli)
@@ -382,7 +396,10 @@ const struct cmd trash_commands[] = {
 	  "The records keep their offsets. If their topic still exists, they become a new topic,\n"
 	  "named by --as, with unlimited retention.",
 	  "weir trash restore orders --as orders-trimmed", .json = JSON_RESTORED,
-	  .run = cmd_trash_restore, .flags = { FLAGS_RESTORE } },
+	  .run = cmd_trash_restore,
+	  .flags = { { "at", 0, "OFFSET|latest",
+		       "if trimmed ranges have gaps: the range with this offset, not the longest" },
+		     FLAGS_RESTORE } },
 	{ "trash purge", "[ID|TOPIC]", 0, 1, "permanently delete items from the trash",
 	  "Needs confirmation on a terminal; otherwise pass --yes.",
 	  "weir trash purge orders --yes\nweir trash purge --all --dry-run",

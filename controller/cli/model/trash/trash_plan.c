@@ -248,9 +248,36 @@ static void plan_whole(struct arena *mem, struct copies all, const Weir__TrashEn
 			log_cuts_lower(&deleted->cuts, best->entry->log_epoch, INT64_MAX);
 }
 
-/* The longest run of entries without a gap, on any one broker. */
-static void plan_part(struct arena *mem, struct copies all, const struct image *im,
-		      struct trash_partition_plan *plan)
+static bool is_better_run(const struct trash_item *item, const struct trash_holder *h,
+			  const struct trash_holder *than)
+{
+	int64_t at = item->at;
+
+	if (item->has_at && h->end != than->end && i64_min(h->end, than->end) <= at)
+		return h->end > than->end;
+	if (item->has_at && h->start != than->start && i64_max(h->start, than->start) > at)
+		return h->start < than->start;
+	return h->end - h->start > than->end - than->start;
+}
+
+static const Weir__TrashEntry *find_omitted(struct copies all, const struct image *im,
+					    const struct trash_holder *h)
+{
+	const Weir__TrashEntry *last = NULL;
+
+	for (const struct trash_copy *c = all.v; c < all.v + all.n; c++) {
+		const Weir__TrashEntry *e = c->entry;
+
+		if (image_broker_active(im, c->broker) && !e->staged && e->start < e->end &&
+		    (e->start < h->start || e->end > h->end) && (!last || e->end > last->end))
+			last = e;
+	}
+	return last;
+}
+
+/* One run of entries without a gap, on any one broker. */
+static void plan_part(struct arena *mem, const struct trash_item *item, struct copies all,
+		      const struct image *im, struct trash_partition_plan *plan)
 {
 	for (int32_t i = 0; i < all.n;) {
 		const struct trash_copy *first = &all.v[i];
@@ -270,13 +297,14 @@ static void plan_part(struct arena *mem, struct copies all, const struct image *
 			}
 		h.end_min = first[n - 1].entry->compacted ? h.start : h.end;
 		if (image_broker_active(im, h.broker) &&
-		    (plan->n_holders == 0 ||
-		     h.end - h.start > plan->holders[0].end - plan->holders[0].start)) {
+		    (plan->n_holders == 0 || is_better_run(item, &h, &plan->holders[0]))) {
 			plan->holders[0] = h;
 			plan->n_holders = 1;
 		}
 		i += n;
 	}
+	if (plan->n_holders > 0)
+		plan->omitted = find_omitted(all, im, &plan->holders[0]);
 }
 
 static void add_replica(struct image_ids *ids, const struct image *im, int32_t broker)
@@ -343,7 +371,7 @@ struct trash_partition_plan trash_plan_partition(struct arena *mem, const struct
 	if (item->kind == TRASH_KIND_TOPIC)
 		plan_whole(mem, all, latest, im, &plan);
 	else
-		plan_part(mem, all, im, &plan);
+		plan_part(mem, item, all, im, &plan);
 	for (size_t i = 0; i < shape->n_replicas; i++)
 		add_replica(&plan.replicas, im, shape->replicas[i]);
 	for (int32_t i = 0; i < plan.n_holders; i++)

@@ -22,6 +22,9 @@ struct trash_item {
 	const Weir__TrashEntry *newest;
 	const struct trash_copy *copies; /* by partition, broker and start */
 	int32_t n_copies, n_partitions;
+	/* Instead of the longest run of records: the first that reaches `at`, or else the last. */
+	bool has_at;
+	int64_t at;
 };
 /* Sorts the copies; the items point into them, the oldest first.  Returns how many. */
 int32_t trash_plan_items(struct arena *, struct trash_copy *, int32_t n, struct trash_item **out);
@@ -42,6 +45,7 @@ struct trash_partition_plan {
 	int32_t n_holders;
 	struct image_ids replicas; /* registered brokers; the holders are among them */
 	bool may_lack_records;     /* committed ones: no holder is known to have all */
+	const Weir__TrashEntry *omitted; /* the last one with records outside the run; or NULL */
 };
 struct trash_range {
 	int64_t start, end;

@@ -416,6 +416,24 @@ static void warn_of_open_transactions(const struct restore *r)
 	}
 }
 
+/* Trims with routine retention between them leave a gap, so they are restored one by one. */
+static void warn_of_omitted_records(const struct restore *r)
+{
+	for (int32_t p = 0; r->item->kind == TRASH_KIND_START && p < r->n; p++) {
+		const Weir__TrashEntry *e = r->plans[p].omitted;
+
+		if (e)
+			fprintf(stderr,
+				"warning: the trash has other records of %s-%d, such as offsets "
+				"%lld to "
+				"%lld; restore them as another topic with --at %lld\n",
+				r->item->newest->topic, p, (long long)e->start,
+				(long long)e->end - 1,
+				(long long)(e->start < r->plans[p].holders[0].start ? e->start
+										    : e->end - 1));
+	}
+}
+
 /* A trim may end inside a batch. */
 static void note_whole_batches(const struct restore *r)
 {
@@ -518,6 +536,7 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 		return code;
 	if (cli_switch(cli, "dry-run")) {
 		print_result(&r, "would be restored");
+		warn_of_omitted_records(&r);
 		return CLI_OK;
 	}
 	code = stage_topic(&r);
@@ -527,6 +546,7 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 		return code;
 	print_result(&r, "restored");
 	note_whole_batches(&r);
+	warn_of_omitted_records(&r);
 	warn_of_open_transactions(&r);
 	return r.accepts_loss && uuid_eq(r.id, item->topic_id) ? check_cuts_recorded(&r) : CLI_OK;
 }
