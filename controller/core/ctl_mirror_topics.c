@@ -350,7 +350,8 @@ static struct kerr_why alter_whole_mirror(struct target *x)
 
 	if (action == ACTION(SEAL) || action == ACTION(REJOIN))
 		return because(x->r, KERR_INVALID_REQUEST, "the request names no topic");
-	if (action == ACTION(RESUME) && mirror_lacks_options(x->mirror))
+	if ((action == ACTION(RESUME) || action == ACTION(PROMOTE)) &&
+	    mirror_lacks_options(x->mirror))
 		return because(
 			x->r, KERR_INVALID_REQUEST,
 			"mirror '%s' lost the source's credentials in a quorum recovery: run "

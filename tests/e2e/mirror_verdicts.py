@@ -6,6 +6,7 @@ from concurrent import futures
 from typing import Any
 
 from lib import mirror
+from lib.clients import producer, send_ok
 from lib.cluster import NEVER_FENCED, PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib.disk import with_small_disk
 from lib.member import Member
@@ -124,6 +125,51 @@ def expect_obstacles(copy: Cluster, *wanted: str) -> None:
 
 def wait_warning(copy: Cluster, text: str) -> None:
     wait_for(lambda: text in copy.weir("cluster", "check", "-o", "json", check=False).stdout, 60, f"health to say {text!r}")
+
+
+@test
+def late_writes_are_reported_while_the_rest_of_a_promotion_waits() -> None:
+    with mirror.pair() as (source, copy):
+        for topic in "quiet", "busy":
+            source.create(topic, rf=1)
+            write(source, topic, 10)
+        mirror.create(copy, source)
+        mirror.wait_caught_up(copy, source, "quiet", "busy")
+        writer = producer(source, transactional_id="holds-the-promotion", transaction_timeout_ms=600000)
+        writer.init_transactions(60 * PATIENCE)
+        writer.begin_transaction()
+        send_ok(writer, "busy", b"open")
+        with futures.ThreadPoolExecutor(1) as pool:
+            promotion = pool.submit(mirror.promote, copy)
+            try:
+                mirror.wait_topic_state(copy, "quiet", "promoted")
+                write(source, "quiet", 1)
+                wait_note(copy, "topic quiet has taken records at the source")
+            finally:
+                writer.commit_transaction(60 * PATIENCE)
+            promotion.result()
+
+
+@test
+def a_promotion_waits_for_acls_that_could_not_be_listed() -> None:
+    def time_out(response: bytes) -> bytes:
+        return response[:9] + b"\0\7" + response[11:]    # REQUEST_TIMED_OUT, after the header and the throttle time
+
+    with mirror.pair(source_conf=OPEN_ACLS) as (source, copy), OldSource(source.bootstrap) as proxy:
+        source.create("t", rf=1)
+        source.weir("acls", "allow", "User:*", "all", "topics/t")
+        source.weir("acls", "deny", "User:mallory", "read", "topics/t")
+        proxy.change_acls = time_out
+        mirror.create(copy, proxy, "--acls")
+        mirror.wait_topic_state(copy, "t", "active")
+        with futures.ThreadPoolExecutor(1) as pool:
+            promotion = pool.submit(mirror.promote, copy)
+            try:
+                wait_note(copy, "ACLs are still being copied")
+            finally:
+                proxy.change_acls = lambda response: response
+            promotion.result()
+        expect("User:mallory" in copy.weir("acls", "list").stdout, "the promotion has left an ACL behind")
 
 
 @test

@@ -16,7 +16,7 @@ void late_writes_add_topic(struct mirror_task *t, struct late_writes *all,
 	const struct topic_pattern *excluded = t->manager->excluded_topics;
 	struct watched_topic *w;
 
-	if (t->mirror->is_ended || !mirror_topic_is_promoted(copy) ||
+	if (!mirror_topic_is_promoted(copy) ||
 	    (excluded && topic_pattern_matches(excluded, copy->name)))
 		return;
 	w = arena_must(&t->arena, sizeof(*w));

@@ -106,6 +106,13 @@ static void note_acls(struct mirror_task *t, const struct mirror_acl_report *r)
 			r->n_only_here);
 }
 
+static bool is_lasting_failure(const struct task_call *c, const struct describe_acls_response *r)
+{
+	if (!r)
+		return c->source_error == ERR_UNSUPPORTED || c->source_error == ERR_LIMIT;
+	return r->error_code != KERR_NONE && !kerr_retriable(r->error_code);
+}
+
 static void on_acls(struct task_call *c, const void *response)
 {
 	const struct describe_acls_response *r = response;
@@ -116,7 +123,8 @@ static void on_acls(struct task_call *c, const void *response)
 	struct mirror_acl_report report;
 	struct mirror_acl_rules rules;
 
-	m->has_acl_backlog = false;
+	/* A promotion does not wait for ACLs that the source will never list. */
+	m->has_current_acls |= is_lasting_failure(c, r);
 	/* By the newest image: the mirror may have been switched while the source responded. */
 	if (!r || !check_response(t, "ACLs", "DESCRIBE", r->error_code) || !follows_source(m))
 		return;
@@ -127,11 +135,11 @@ static void on_acls(struct task_call *c, const void *response)
 			  "of this cluster is unavailable");
 	report = mirror_plan_acls(&c->arena, &rules, r, &alter);
 	note_acls(t, &report);
-	m->has_acl_backlog = alter.n_create == MIRROR_ACLS_MAX;
+	m->has_current_acls = alter.n_create < MIRROR_ACLS_MAX;
 	m->has_final_acls = m->mirror->is_ended && alter.n_create == 0 && !rules.has_only_topics &&
 			    knows_last_groups(m);
-	t->pause_ms = m->has_acl_backlog ? PAUSE_BACKLOG_MS
-					 : PAUSE_MS + report.n_checked / ENTRIES_PER_MS;
+	t->pause_ms = m->has_current_acls ? PAUSE_MS + report.n_checked / ENTRIES_PER_MS
+					  : PAUSE_BACKLOG_MS;
 	alter.has_timeout_ms = true;
 	alter.timeout_ms = PAUSE_MS;
 	request.body_case = WEIR__REQUEST__BODY_ALTER_ACLS;

@@ -407,7 +407,7 @@ static Weir__MirrorTopicChange *decide_switch(struct mirror_task *t,
 
 	if (!facts.source_problem && !topic->is_confirmed)
 		facts.source_problem = "the source does not show the topic that was copied";
-	if (!facts.source_problem && t->mirror->copies_acls && m->has_acl_backlog)
+	if (!facts.source_problem && t->mirror->copies_acls && !m->has_current_acls)
 		facts.source_problem = "the source's ACLs are still being copied";
 	switch_decide(&get_memory(m, topic->copy->id)->rules, &facts, &d);
 	if (d.why[0] && d.state != TOPIC_STATE(ACTIVE))

@@ -141,6 +141,7 @@ static void on_source_response(struct source_call *call, enum err e, const void 
 	if (e && !c->is_optional)
 		c->task->source_problem = task_note(c->task, MIRROR_NOTE_PROBLEM, STR("source"),
 						    "%s", problem[0] ? problem : err_text(e));
+	c->source_error = e;
 	end_call(c, e ? NULL : response);
 }
 

@@ -52,8 +52,8 @@ struct mirror_manager {
 	uint64_t seed;
 	struct topic_pattern *topics, *excluded_topics, *groups; /* NULL: matches nothing */
 	char pattern_problem[256];
-	bool has_acl_backlog, has_final_acls; /* security.c */
-	int64_t ended_ms;                     /* the same: when it saw the end; 0: it has not */
+	bool has_current_acls, has_final_acls; /* security.c */
+	int64_t ended_ms;                      /* the same: when it saw the end; 0: it has not */
 	struct source *source;
 	struct mirror_source_broker *brokers;
 	int32_t n_brokers;
@@ -89,6 +89,7 @@ struct task_call {
 	task_response_fn *on_response;
 	void *arg;
 	bool is_optional; /* its failure is no problem of the mirror */
+	enum err source_error; /* why the source gave no response */
 	struct source_call source;
 	struct peer_call peer;
 	struct ctl_call ctl;

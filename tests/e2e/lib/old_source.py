@@ -35,6 +35,7 @@ class OldSource:
         self.is_down = False
         self.versions = dict(HIGHEST_VERSIONS)
         self.change_configs: Callable[[bytes], bytes] = lambda response: response
+        self.change_acls: Callable[[bytes], bytes] = lambda response: response
         self.change_records: Callable[[bytes], bytes] = lambda records: records
         self.n_empty_fetches = 0    # so many responses lose their records, as with throttled tiered storage
         self.fetches: list[dict[str, Any]] = []    # the requests
@@ -74,6 +75,8 @@ class OldSource:
             raise ConnectionError("unsupported version")
         if name == "DescribeConfigs":
             return self.change_configs(response)
+        if name == "DescribeAcls":
+            return self.change_acls(response)
         if name not in ("ApiVersions", "Metadata", "Fetch"):
             return response
         sides, _, flexible = APIS[name]

@@ -467,6 +467,18 @@ static void recover_from_view(struct ctlworld *w, struct image *known)
 	w->ctl.image = r.image;
 }
 
+TEST(a_repeated_promotion_resumes_no_mirror_without_credentials)
+{
+	struct ctlworld w;
+
+	start_with_copy(&w);
+	EXPECT_OK(kit_alter_topic(&w, "m", KIT_ACTION(PROMOTE), NULL, NULL));
+	recover_from_view(&w, NULL);
+	EXPECT_EQ(kit_alter_topic(&w, "m", KIT_ACTION(PROMOTE), NULL, NULL), KERR_INVALID_REQUEST);
+	EXPECT(get_mirror(&w)->is_paused);
+	ctlworld_fini(&w);
+}
+
 TEST(a_recovery_keeps_the_credentials_or_pauses_the_mirror)
 {
 	struct ctlworld w;
