@@ -55,7 +55,9 @@ const Weir__GroupLags *group_read_lag(struct web_request *v, const struct group_
 
 	if (m && m->n_groups == 1)
 		return m;
-	if (m)
+	if (m && m->is_incomplete)
+		http_say(v->ask, 503, "The group's coordinator is loading or has moved; retry.");
+	else if (m)
 		http_say(v->ask, 404, "There is no such group.");
 	else
 		http_say(v->ask, 503, "Broker %d, the group's coordinator, does not respond.",

@@ -263,6 +263,19 @@ def a_user_sees_what_the_acls_allow_and_nothing_else():
 
 
 @test
+def the_list_of_groups_is_not_whole_without_a_coordinator():
+    with Cluster(2, conf={**SMALL, "offsets.topic.replication.factor": 1}) as c:
+        c.create("t", [[1]])
+        for n in range(6):
+            commit(c, f"g{n}", [("t", 0, 0)])
+        eventually(c, 1, "/v1/groups", lambda r: r["whole"] and len(r["groups"]) == 6)
+        c.kill(2)
+        wait_for(lambda: any("no coordinator" in get(c, 1, f"/v1/group?group=g{n}")[2] for n in range(6)), 60,
+                 "a group without a coordinator")
+        expect_eq(get_json(c, 1, "/v1/groups")["whole"], False, "whole")
+
+
+@test
 def the_switches_cover_search_and_reset():
     with Cluster(1, conf={**CONF, "http.messages.enable": "false"}) as c:
         c.create("t", [[1]])

@@ -28,7 +28,8 @@ struct work {
 	struct timer more;
 	struct lag_rules rules;
 	struct job job;
-	bool is_filtered; /* rows were dropped for lack of rights */
+	bool is_filtered;   /* rows were dropped for lack of rights */
+	bool is_incomplete; /* a coordinator refused */
 };
 
 static void gather(void *work);
@@ -135,11 +136,15 @@ static void gather(void *work)
 	ask_coords(w, is_gathered(w) ? 0 : SLICE_GROUPS, prepare_group, rest);
 }
 
-/* Groups that others coordinate are missing in the answer. */
+/* A list of all groups is expected to lack those that other brokers coordinate. */
 static void refused(struct group_request *g, enum kerr e)
 {
-	(void)g;
+	const struct image_topic *home = api_topic(g->q, COORD_TOPIC, (struct uuid){ { 0 } });
+	const struct image_partition *p = home ? image_partition(home, g->partition) : NULL;
+
 	(void)e;
+	if (g->prepare == prepare_group || (p && p->leader == g->q->shard->broker->conf->node_id))
+		work_of(g)->is_incomplete = true;
 }
 
 /* Before anything is added up. */
@@ -186,6 +191,7 @@ static void judge(struct job *job)
 	out.groups = ARENA_NEW(q, Weir__GroupLag *, w->list.n_groups);
 	out.has_is_cut = out.is_cut = w->list.is_cut;
 	out.has_is_filtered = out.is_filtered = w->is_filtered;
+	out.has_is_incomplete = out.is_incomplete = w->is_incomplete;
 	for (struct lag_group *g = w->list.groups; g; g = g->next) {
 		Weir__GroupLag *said = group_of(q, g, &rows);
 

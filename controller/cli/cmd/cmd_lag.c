@@ -91,7 +91,7 @@ static int add_broker_groups(struct cli *cli, const struct view *v,
 {
 	const struct group_lag_ask ask = { .patience_ms = GROUP_ASK_MS };
 	const Weir__GroupLags *all = group_lag_ask(cli, broker, &ask);
-	bool is_whole = all && !all->is_cut;
+	bool is_whole = all && !all->is_cut && !all->is_incomplete;
 	const char **omitted = arena_must(&cli->mem, sizeof(*omitted) * ((size_t)listing->n + 1));
 	struct strmap reported;
 	int n_omitted = 0;

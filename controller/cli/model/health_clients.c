@@ -23,7 +23,7 @@ static bool check_groups(struct cli *cli, const struct image_broker *b, Weir__No
 	const struct group_lag_ask ask = { .only_troubled = true, .patience_ms = ASK_MS };
 	const Weir__GroupLags *lags = group_lag_ask(cli, b->id, &ask);
 
-	if (!lags || lags->is_filtered)
+	if (!lags || lags->is_filtered || lags->is_incomplete)
 		return false;
 	for (size_t i = 0; i < lags->n_groups; i++)
 		findings_check_group(&cli->mem, all, lags->groups[i]);
