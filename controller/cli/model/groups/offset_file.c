@@ -7,6 +7,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/sheet.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -216,6 +217,34 @@ static bool holds_offset(const struct reading *r, const struct sheet_row *row)
 	       n_numbers >= (row->starts_with_hash && r->column[GROUP] == 0 ? 1 : 2);
 }
 
+/* Whether a cell has ";0;1", as a line of a file with another separator does. */
+static bool has_separated_numbers(struct str s)
+{
+	for (size_t i = 0; i < s.n; i++) {
+		size_t end = i + 1;
+
+		if (!memchr(",;\t|", s.at[i], 4))
+			continue;
+		while (end < s.n && isdigit((unsigned char)s.at[end]))
+			end++;
+		if (end > i + 1 && end + 1 < s.n && s.at[end] == s.at[i] &&
+		    isdigit((unsigned char)s.at[end + 1]))
+			return true;
+	}
+	return false;
+}
+
+/* An offset that cannot be read: its number is damaged, or its separator is another one. */
+static bool resembles_offset(const struct reading *r, const struct sheet_row *row)
+{
+	struct str offset = cell(r, row, OFFSET);
+	int64_t n;
+
+	return has_separated_numbers(row->v[0]) ||
+	       (cell(r, row, TOPIC).n > 0 && read_whole(cell(r, row, PARTITION), &n) &&
+		offset.n > 0 && isdigit((unsigned char)offset.at[0]));
+}
+
 /* A comment or a title is skipped only if it cannot hide an offset: in its own cells, or in the
  * lines that a stray quote has joined to it.  "# text" is a comment in any case. */
 static bool is_remark(const struct reading *r, const struct sheet_row *row, bool may_be_title)
@@ -230,7 +259,8 @@ static bool is_remark(const struct reading *r, const struct sheet_row *row, bool
 		return true;
 	if (r->column[TOPIC] < 0)
 		assume_columns(&guess, row);
-	return !holds_offset(&guess, row);
+	return !holds_offset(&guess, row) &&
+	       (row->starts_with_hash || !resembles_offset(&guess, row));
 }
 
 /* On a copy, because reading a sheet changes its text. */
