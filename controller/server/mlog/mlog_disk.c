@@ -49,6 +49,7 @@ static size_t whole_batches(const struct recovery *, const struct content *, int
 			    int64_t *end);
 static bool is_rotten(const struct content *, size_t at, int64_t end);
 static enum err settle(struct recovery *, int64_t base, const struct content *, size_t good);
+static enum err remove_temporary(struct env *, const char *dir);
 
 /* ---- reading back ---------------------------------------------------------------------------- */
 
@@ -81,6 +82,12 @@ static enum err read_all(struct recovery *r, char *why, size_t cap)
 	*found = (struct mlog_found){ .snapshot = -1, .last_file = -1 };
 	if ((e = list_files(r->env, r->dir, files)) != ERR_OK) {
 		text_printf(&r->why, "%s: cannot be read: %s", r->dir, err_text(e));
+		goto out;
+	}
+	/* They may hold the space that recovery needs. */
+	if (!r->only_looks && (e = remove_temporary(r->env, r->dir)) != ERR_OK) {
+		text_printf(&r->why, "%s: temporary files cannot be removed: %s", r->dir,
+			    err_text(e));
 		goto out;
 	}
 	if (files->n_snapshots > 0) {

@@ -86,6 +86,7 @@ enum err mlog_write_snapshot(struct env *env, const char *dir, int64_t offset, i
 	if (w.e == ERR_OK)
 		w.e = env->files->rename(env, tmp, path);
 	if (w.e == ERR_OK)
-		w.e = env->files->sync_dir(env, dir);
+		return env->files->sync_dir(env, dir);
+	(void)env->files->unlink(env, tmp); /* on a full disk, the log needs its space */
 	return w.e;
 }

@@ -365,6 +365,35 @@ TEST(an_erasure_that_fails_at_any_step_keeps_later_records_and_ends_at_the_next_
 	EXPECT(n_whole >= 4);
 }
 
+TEST(an_unfinished_snapshot_keeps_no_space)
+{
+	static const char path[] = DIR "/00000000000000000005.snapshot.tmp";
+	struct mlog_snapshot s;
+	struct mlogkit r;
+	const uint8_t *at;
+	int64_t bytes;
+
+	mlogkit_init(&r);
+	r.snapshot_bytes = 1;
+	EXPECT_OK(mlogkit_open(&r));
+	mlogkit_append(&r, 5);
+	while (mlogkit_run()) {
+	}
+	r.fs.fail_kinds = FAKE_SYNC;
+	r.fs.fail_after = 0;
+	take_snapshot(&r, &s);
+	EXPECT(mlogkit_run() && s.result != ERR_OK);
+	EXPECT(!fakefs_get(&r.fs, path, &at, &bytes));
+	r.fs.fail_after = -1;
+	mlogkit_close(&r);
+
+	fakefs_put(&r.fs, path, "left by a crash", 15);
+	EXPECT_OK(mlogkit_open(&r));
+	EXPECT(!fakefs_get(&r.fs, path, &at, &bytes));
+	EXPECT_EQ(r.replayed, 5);
+	mlogkit_fini(&r);
+}
+
 /* A crash left a file that has a header and no record: the next one would have the same name. */
 TEST(a_snapshot_is_taken_where_an_empty_file_begins)
 {
