@@ -149,6 +149,14 @@ bool recover_is_alone(const struct recover *r)
 	return r->image->n_voters == 1 && v->id == r->id && uuid_eq(v->directory, r->directory);
 }
 
+static bool has_named_user(const struct meta_rows *users)
+{
+	for (int32_t i = 0; i < meta_rows_n(users); i++)
+		if (user_at(users, i)->name.n > 0)
+			return true;
+	return false;
+}
+
 /* The row without a name is the cluster's secret for tokens and unknown users. */
 static struct meta_rows *keep_known_users(const struct meta_rows *with_keys,
 					  const struct meta_rows *current)
@@ -166,7 +174,11 @@ static struct meta_rows *keep_known_users(const struct meta_rows *with_keys,
 		if (is_current && users_apply(&kept, &m) != ERR_OK)
 			log_warn("controller", "a user could not be kept", F_Z("user", m.name));
 	}
-	return kept;
+	if (has_named_user(kept) || !has_named_user(current))
+		return kept;
+	/* Nobody could log in, and the first user is created again only without the secret. */
+	meta_rows_put(kept);
+	return NULL;
 }
 
 static bool has_same_source(const Weir__MirrorRecord *a, const Weir__MirrorRecord *b)
@@ -317,8 +329,10 @@ enum err recover_write(struct recover *r, char *why, size_t cap)
 	if (e == ERR_OK && r->cluster_id[0] != 0)
 		e = meta_dir_adopt(r->env, r->dir, r->id, str_of(r->cluster_id), &r->home);
 	if (e != ERR_OK)
-		(void)snprintf(why, cap, "%s: the new state cannot be written: %s", r->dir,
-			       err_text(e));
+		(void)snprintf(
+			why, cap,
+			"%s: the new state cannot be written: %s; its former files are in %s",
+			r->dir, err_text(e), r->copy);
 	return e;
 }
 

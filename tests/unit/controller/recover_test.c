@@ -2,6 +2,7 @@
 #include "controller/server/recover.h"
 
 #include "common/base/uuid_pb.h"
+#include "common/meta/security/users.h"
 #include "controller/server/mlog/mlog_disk.h"
 #include "controller/server/mlog/quorum_state.h"
 #include "tests/lib/fakefiles.h"
@@ -148,4 +149,43 @@ TEST(what_cannot_vote_again_is_refused)
 	EXPECT_EQ(recover_open(&fs.env, DIR, &r, why, sizeof(why)), ERR_CORRUPT);
 	EXPECT(strstr(why, "quorum-state is missing") != NULL);
 	fakefs_fini(&fs);
+}
+
+/* The row without a name is the cluster's secret. */
+static struct image *make_users(const char *name)
+{
+	struct image *im = image_new();
+	Weir__UserRecord m = WEIR__USER_RECORD__INIT;
+
+	m.name = (char[]){ "" };
+	m.has_salt = true;
+	m.salt = (ProtobufCBinaryData){ 1, (uint8_t[]){ 1 } };
+	EXPECT_OK(users_apply(&im->users, &m));
+	m.name = (char *)(uintptr_t)name;
+	m.mechanism = USER_SCRAM_256;
+	m.has_iterations = m.has_stored_key = m.has_server_key = true;
+	m.iterations = 4096;
+	m.stored_key = m.server_key = (ProtobufCBinaryData){ 32, (uint8_t[32]){ 0 } };
+	if (name)
+		EXPECT_OK(users_apply(&im->users, &m));
+	return im;
+}
+
+static bool keeps_secret(const char *saved_user, const char *current_user)
+{
+	struct recover r = { .image = make_users(saved_user), .home.cluster_id = "cluster" };
+	bool is_kept;
+
+	recover_replace(&r, make_users(current_user), "cluster");
+	is_kept = !str_null(users_secret(r.image->users));
+	image_put(r.image);
+	return is_kept;
+}
+
+/* A controller creates the user of cluster.admin.file only while there is no secret. */
+TEST(the_first_user_returns_if_a_recovery_loses_every_password)
+{
+	EXPECT(!keeps_secret("admin", "ops"));
+	EXPECT(keeps_secret("admin", "admin"));
+	EXPECT(keeps_secret("admin", NULL));
 }
