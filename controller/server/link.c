@@ -288,11 +288,11 @@ void link_heartbeat(struct session *s, const Weir__Heartbeat *m)
 	case CTL_BEAT_NOTHING: break;
 	case CTL_BEAT_FENCE: fence(l, "asked to be fenced"); break;
 	case CTL_BEAT_UNFENCE: change(l, CTL_UNFENCE, "caught up"); break;
-	case CTL_BEAT_BEGIN_SHUTDOWN:
-		change(l, CTL_BEGIN_SHUTDOWN, "controlled shutdown");
-		l->shutdown_end = mlog_end(s->node->log);
-		break;
+	case CTL_BEAT_BEGIN_SHUTDOWN: change(l, CTL_BEGIN_SHUTDOWN, "controlled shutdown"); break;
 	}
+	/* An earlier controller may have begun the shutdown. */
+	if (beat == CTL_BEAT_BEGIN_SHUTDOWN || (l->want_shutdown && l->shutdown_end < 0))
+		l->shutdown_end = mlog_end(s->node->log);
 	push_answer(l);
 	node_progress(s->node);
 }

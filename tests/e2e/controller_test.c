@@ -458,6 +458,31 @@ TEST(a_controlled_shutdown_ends_when_everyone_knows)
 	rig_fini(&r);
 }
 
+TEST(the_next_controller_ends_a_controlled_shutdown)
+{
+	struct rig r;
+
+	if (!rig_init(&r, "broker.session.timeout.ms=60000\n") || !three_brokers(&r))
+		return;
+	EXPECT_EQ(create_led_by_one(&r, 3), KERR_NONE);
+	r.b[1].want_shutdown = true;
+	fake_heartbeat(&r.b[1]);
+	EXPECT(fake_wait(&r.b[1], 5000, is_led_by_two));
+	(void)stop(&r, SIGKILL);
+	if (!start(&r))
+		return;
+	for (int id = 1; id <= 3; id++)
+		EXPECT(fake_join(&r.b[id]));
+	r.b[1].should_shut_down = false;
+	for (int i = 0; i < 100 && !may_go(&r.b[1]); i++)
+		for (int id = 1; id <= 3; id++) {
+			fake_heartbeat(&r.b[id]);
+			(void)fake_wait(&r.b[id], 20, may_go);
+		}
+	EXPECT(may_go(&r.b[1]));
+	rig_fini(&r);
+}
+
 TEST(nothing_acknowledged_is_lost_by_kill_9)
 {
 	struct rig r;
