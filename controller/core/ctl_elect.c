@@ -92,6 +92,12 @@ void elect_leaderless(struct ctl_result *r, const struct image *im, const struct
 	}
 }
 
+void elect_in_partition(struct ctl_result *r, const struct image *im, const struct image_topic *t,
+			int32_t partition, const char *reason)
+{
+	elect_in(r, im, t, partition, reason, false);
+}
+
 /* After min.insync.replicas changed, before any leader hears of it: an ISR that is large enough now
  * will commit without the eligible ones. */
 void refresh_elr(struct ctl_result *r, const struct image *im, const struct image_topic *only,

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #define RECORD_OVERHEAD 64 /* a record's header in the log, and its timestamp */
+#define SIGNED_BYTES_MAX (2 * CTL_WHOLE_BYTES_MAX - (64 << 10)) /* a frame, less its envelope */
 
 void report_progress(const struct ctl_result *r)
 {
@@ -219,8 +220,10 @@ bool refuse_too_large(struct ctl_result *r)
 		size_t n = weir__metadata_record__get_packed_size(r->records[r->n_measured]);
 
 		r->bytes += RECORD_OVERHEAD + (int64_t)n;
+		r->n_signed += ctl_is_signed(r->records[r->n_measured]);
 	}
-	if (r->bytes <= CTL_WHOLE_BYTES_MAX)
+	if (r->bytes <= CTL_WHOLE_BYTES_MAX &&
+	    r->bytes + (int64_t)r->n_signed * r->signature_bytes <= SIGNED_BYTES_MAX)
 		return false;
 	r->n_records = r->n_unclean = 0;
 	r->reply.body_case = WEIR__RESPONSE__BODY__NOT_SET;

@@ -22,6 +22,7 @@
 /* One command's records and reply; a request of the largest allowed size stays far below it. */
 #define REPLY_ARENA_MAX ((size_t)256 << 20)
 #define BATCH_BYTES (1 << 20)
+#define SIGNATURE_OVERHEAD 8 /* the tags and lengths of `by` and `by_host` */
 
 static void settle(struct parked *);
 static void reply(struct parked *);
@@ -145,6 +146,8 @@ int32_t node_submit(struct node *n, const struct ctl_cmd *cmd, const struct aske
 	ctl_result_init(&p->result, &p->arena);
 	p->result.on_progress = on_decision_progress;
 	p->result.arg = n->quorum;
+	p->result.signature_bytes =
+		(int32_t)(by->who.principal.n + by->who.host.n) + SIGNATURE_OVERHEAD;
 	links_await(n, &p->arena, cmd, &awaiting);
 	if (cmd->wall_ms && (n->ctl.image->remote_logs || cmd->kind == CTL_ALTER_TIER))
 		awaiting.cluster_ms = clocks_estimate_time(n);
@@ -204,32 +207,13 @@ static int32_t batch_of(Weir__MetadataRecord *const *v, int32_t count)
 	return n;
 }
 
-/* What somebody asked for says in the log who that was.  The text is the request's, which lives
- * until the record is packed, and ends in a NUL. */
+/* The text is the request's, which lives until the record is packed, and ends in a NUL. */
 static void sign(Weir__MetadataRecord *m, struct who by)
 {
-	switch ((int)m->body_case) {
-	case WEIR__METADATA_RECORD__BODY_TOPIC:
-	case WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE:
-	case WEIR__METADATA_RECORD__BODY_CONFIG:
-	case WEIR__METADATA_RECORD__BODY_FEATURE:
-	case WEIR__METADATA_RECORD__BODY_ACL:
-	case WEIR__METADATA_RECORD__BODY_USER:
-	case WEIR__METADATA_RECORD__BODY_BROKER_CHANGE:
-	case WEIR__METADATA_RECORD__BODY_BROKER_REMOVE:
-	case WEIR__METADATA_RECORD__BODY_QUOTA:
-	case WEIR__METADATA_RECORD__BODY_BALANCER:
-	case WEIR__METADATA_RECORD__BODY_MIRROR:
-	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
-	case WEIR__METADATA_RECORD__BODY_HOST:
-	case WEIR__METADATA_RECORD__BODY_JOIN_TOKEN:
-	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG:
-	case WEIR__METADATA_RECORD__BODY_DELEGATION:
-		m->by = (char *)(uintptr_t)by.principal.at;
-		m->by_host = (char *)(uintptr_t)by.host.at;
-		break;
-	default: break;
-	}
+	if (!ctl_is_signed(m))
+		return;
+	m->by = (char *)(uintptr_t)by.principal.at;
+	m->by_host = (char *)(uintptr_t)by.host.at;
 }
 
 /* The wall clock goes into the records for people; no decision ever reads it. */
