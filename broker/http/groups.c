@@ -6,7 +6,6 @@
 
 #include "broker/api/weir/lag.h"
 #include "broker/client/authz.h"
-#include "broker/coord/kinds.h"
 #include "broker/http/share_metrics.h"
 #include "common/meta/share_counts.h"
 #include "common/web/prom.h"
@@ -441,16 +440,6 @@ static void on_listed(struct web_request *v)
 	web_await_calls(v, on_lag);
 }
 
-static bool has_all_coordinators(const struct image *im)
-{
-	const struct image_topic *home = image_topic_named(im, COORD_TOPIC);
-
-	for (int32_t i = 0; home && i < home->n_partitions; i++)
-		if (!image_broker_active(im, image_partition(home, i)->leader))
-			return false;
-	return true;
-}
-
 void groups_answer(struct web_request *v)
 {
 	struct group_list *all = v->work = WEB_REQUEST_NEW(v, struct group_list);
@@ -460,7 +449,7 @@ void groups_answer(struct web_request *v)
 	all->topic = http_text(&v->ask->mem, v->ask->request.query, "topic");
 	if (all->topic.n > 0 && !web_request_topic(v, ACL_DESCRIBE))
 		return;
-	all->is_whole = has_all_coordinators(im);
+	all->is_whole = lag_has_all_coordinators(im);
 	if (sees_all) {
 		all->calls =
 			arena_must(&v->ask->mem, ((size_t)im->n_brokers + 1) * sizeof(*all->calls));

@@ -116,29 +116,6 @@ bool ctl_is_whole(enum ctl_kind kind)
 	       kind == CTL_ALTER_DELEGATION || kind == CTL_SYNC_MIRROR || kind == CTL_ALTER_HOSTS;
 }
 
-bool ctl_is_signed(const Weir__MetadataRecord *m)
-{
-	switch ((int)m->body_case) {
-	case WEIR__METADATA_RECORD__BODY_TOPIC:
-	case WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE:
-	case WEIR__METADATA_RECORD__BODY_CONFIG:
-	case WEIR__METADATA_RECORD__BODY_FEATURE:
-	case WEIR__METADATA_RECORD__BODY_ACL:
-	case WEIR__METADATA_RECORD__BODY_USER:
-	case WEIR__METADATA_RECORD__BODY_BROKER_CHANGE:
-	case WEIR__METADATA_RECORD__BODY_BROKER_REMOVE:
-	case WEIR__METADATA_RECORD__BODY_QUOTA:
-	case WEIR__METADATA_RECORD__BODY_BALANCER:
-	case WEIR__METADATA_RECORD__BODY_MIRROR:
-	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
-	case WEIR__METADATA_RECORD__BODY_HOST:
-	case WEIR__METADATA_RECORD__BODY_JOIN_TOKEN:
-	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG:
-	case WEIR__METADATA_RECORD__BODY_DELEGATION: return true;
-	default: return false;
-	}
-}
-
 /* The image keeps one owner: whoever publishes it clones it. */
 enum err ctl_replay(struct ctl *c, const Weir__MetadataRecord *record)
 {

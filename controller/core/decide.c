@@ -214,6 +214,29 @@ bool refuse_too_many(struct ctl_result *r, size_t n, size_t max, const char *thi
 	return n > max;
 }
 
+bool ctl_is_signed(const Weir__MetadataRecord *m)
+{
+	switch ((int)m->body_case) {
+	case WEIR__METADATA_RECORD__BODY_TOPIC:
+	case WEIR__METADATA_RECORD__BODY_TOPIC_REMOVE:
+	case WEIR__METADATA_RECORD__BODY_CONFIG:
+	case WEIR__METADATA_RECORD__BODY_FEATURE:
+	case WEIR__METADATA_RECORD__BODY_ACL:
+	case WEIR__METADATA_RECORD__BODY_USER:
+	case WEIR__METADATA_RECORD__BODY_BROKER_CHANGE:
+	case WEIR__METADATA_RECORD__BODY_BROKER_REMOVE:
+	case WEIR__METADATA_RECORD__BODY_QUOTA:
+	case WEIR__METADATA_RECORD__BODY_BALANCER:
+	case WEIR__METADATA_RECORD__BODY_MIRROR:
+	case WEIR__METADATA_RECORD__BODY_MIRROR_TOPIC:
+	case WEIR__METADATA_RECORD__BODY_HOST:
+	case WEIR__METADATA_RECORD__BODY_JOIN_TOKEN:
+	case WEIR__METADATA_RECORD__BODY_REMOTE_LOG:
+	case WEIR__METADATA_RECORD__BODY_DELEGATION: return true;
+	default: return false;
+	}
+}
+
 bool refuse_too_large(struct ctl_result *r)
 {
 	for (; r->n_measured < r->n_records; r->n_measured++) {

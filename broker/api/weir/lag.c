@@ -69,6 +69,16 @@ static void named(struct group_request *g)
 	gather(work_of(g));
 }
 
+bool lag_has_all_coordinators(const struct image *im)
+{
+	const struct image_topic *home = image_topic_named(im, COORD_TOPIC);
+
+	for (int32_t i = 0; home && i < home->n_partitions; i++)
+		if (!image_broker_active(im, image_partition(home, i)->leader))
+			return false;
+	return true;
+}
+
 enum api_ret lag_describe(struct req *q, const Weir__DescribeLag *in)
 {
 	const struct image_topic *t = api_topic(q, COORD_TOPIC, (struct uuid){ { 0 } });
