@@ -148,8 +148,7 @@ TEST(input_that_would_be_dropped_is_refused)
 		"# see,\"below\n\"a\",t,0,1\nb,t,0,2\n",
 		"topic,partition,current-offset,new-offset\nt,0,1,2\n",
 		"a,t,0,1.2E+10\ngroup,topic,partition,offset\nb,t,0,2\n",
-		"group;topic;partition;offset\na;t;0;1\ngroup,topic,partition,offset,metadata\nb,t,"
-		"0,2,\n",
+		"a;t;0;1\ngroup,topic,partition,offset\nb,t,0,2\n",
 		"note,topic,partition,offset\n#1,t,0,1\nx,t,1,2\n",
 		"group,topic,partition,offset\na,t,0,1\n,t,1,2\n",
 		"{\"group\":7,\"topic\":\"t\",\"partition\":0,\"offset\":1}",
