@@ -72,6 +72,7 @@ def an_interrupted_exchange_keeps_aborted_records_hidden():
         write_transaction(p, "first", True, LARGE)
         write_transaction(p, "aborted", False)
         roll_segment(c, p, "second")
+        wait_for(lambda: "second" in read_committed(c), 30, "the last marker")
         c.kill(1)
         for suffix in ".log", ".index", ".timeindex", ".txnindex":
             path = Path(c.log_dir(1, "t"), "0" * 20 + suffix)

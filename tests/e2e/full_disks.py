@@ -205,10 +205,10 @@ def leadership_avoids_a_full_replica_in_the_isr():
         c.kill(3)
         expect_eq(c.wait_leader("t", other_than=3), 2, "the leader after a failure")
         c.restart(3)
-        c.wait_isr("t", [1, 2, 3], 1)
+        for topic, number in ("t", 0), ("t", 1), ("new", 0):
+            c.wait_isr(topic, [1, 2, 3], number)
         c.weir("leaders", "move", "--from", "3")
         expect_eq(c.partition("t", 1)["replicas"][0], 2, "the preferred leader after a move")
-        c.wait_isr("new", [1, 2, 3])
         c.weir("leaders", "move", "--from", "2")
         expect_eq(c.partition("new")["leader"], 3, "the successor of a leader that was not preferred")
         c.create("last", [[1, 2, 3]])
