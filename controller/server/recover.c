@@ -157,7 +157,7 @@ static bool has_named_user(const struct meta_rows *users)
 	return false;
 }
 
-/* The row without a name is the cluster's secret for tokens and unknown users. */
+/* The row without a name is the cluster's secret, from which unknown users get their salts. */
 static struct meta_rows *keep_known_users(const struct meta_rows *with_keys,
 					  const struct meta_rows *current)
 {

@@ -215,6 +215,11 @@ def rights_come_back_from_the_brokers_and_passwords_do_not():
 def when_nothing_runs_a_saved_file_is_left():
     with Cluster() as c:
         c.create("t", partitions=3)
+        c.create("deleted", [[2, 1]])
+        c.kill(1)
+        c.wait_isr("deleted", [2])
+        c.weir("configs", "set", "topics/deleted", "min.insync.replicas=1")
+        c.weir("topics", "delete", "deleted", "--yes")    # the snapshot now has a no-op that names the complete replicas
         c.weir("metadata", "snapshot", "save", c.dir + "/saved")
         c.restart(1)
         c.weir("cluster", "health", "--until-healthy", "30s")

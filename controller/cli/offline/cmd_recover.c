@@ -360,7 +360,12 @@ static int open_disk(struct cli *cli, struct recover *r)
 	return CLI_OK;
 }
 
-/* A record that was hidden from the user is saved as a no-op. */
+/* A record that was hidden from the user is saved as an empty no-op. */
+static bool is_hidden(const Weir__MetadataRecord *m)
+{
+	return m->body_case == WEIR__METADATA_RECORD__BODY_NOOP && !m->noop->deleted_cuts;
+}
+
 static int open_saved(struct cli *cli, const char *path, struct recover *r,
 		      struct broker_metadata *out)
 {
@@ -376,8 +381,7 @@ static int open_saved(struct cli *cli, const char *path, struct recover *r,
 	r->is_old = true;
 	is_whole = out->image && out->image->n_voters > 0 && !remote_logs_have_summary(out->image);
 	for (size_t i = 0; i < saved->snapshot->n_records; i++)
-		is_whole &=
-			saved->snapshot->records[i]->body_case != WEIR__METADATA_RECORD__BODY_NOOP;
+		is_whole &= !is_hidden(saved->snapshot->records[i]);
 	if (is_whole)
 		return CLI_OK;
 	return cli_fail(cli, CLI_FAILED,
