@@ -5,6 +5,7 @@ import base64
 import glob
 import json
 import os
+import re
 import shutil
 import struct
 import sys
@@ -25,6 +26,11 @@ def topic(name, its_id, numbers=(0,)):
     one = array([struct.pack(">i", 1)])
     return [record(2, compact(name), its_id)] + [
         record(3, struct.pack(">i", n), its_id, one, one, array([]), array([]), struct.pack(">iii", 1, 5, 5)) for n in numbers]
+
+
+def broker(*dirs):
+    ids = array(list(dirs))
+    return bytes([1, 0, 3]) + struct.pack(">i?16sq", 1, False, b"i" * 16, 1) + array([]) * 2 + b"\0\0\0" + b"\1\0" + uvarint(len(ids)) + ids
 
 
 def config(name, value):
@@ -130,7 +136,8 @@ def what_cannot_be_trusted_is_refused():
         k = Left(c)
         k.adopt(7, "ZooKeeper", "--yes")
         whole = batches(k.t)
-        for log, words in ((whole[:70] + b"?" + whole[71:], "damaged"), (batches(k.t, first=3), "records are missing"),
+        for log, words in ((whole[:70] + b"?" + whole[71:], "damaged"), (whole[:9] + b"\1" + whole[10:], "damaged"),
+                           (whole + bytes(1 << 21) + batches(k.t, first=9), "damaged"), (batches(k.t, first=3), "records are missing"),
                            (batches([*k.t, record(99)]), "type 99"), (batches([*k.t, record(2, version=1)]), "version 1"),
                            (batches(k.t[:-1]), "are invalid"), (batches(topic(b"../t", b"x" * 16)), "are invalid")):
             k.write(log)
@@ -149,6 +156,22 @@ def what_cannot_be_trusted_is_refused():
         k.adopt(6, "the directory is missing", "--yes")
         os.rename(c.dir + "/t-0", k.dir + "/t-0")
         expect(not os.path.exists(k.into) and not glob.glob(k.dir + "/*.adopted"), "something was changed")
+
+
+@test
+def a_broker_is_adopted_with_all_its_log_directories():
+    with Cluster(brokers=1) as c:
+        k = Left(c)
+        with open(k.dir + "/meta.properties") as f:
+            properties = f.read()
+        own, other = re.search("directory.id=(.*)", properties)[1], base64.urlsafe_b64encode(b"d" * 16).decode()[:-2]
+        k.write(batches([broker(base64.urlsafe_b64decode(own + "=="), b"d" * 16), *k.t]) + bytes(1 << 21))
+        k.adopt(6, "1 of its 2 log directories", "--yes")
+        os.mkdir(c.dir + "/second")
+        with open(c.dir + "/second/meta.properties", "w") as f:
+            f.write(properties.replace(own, other))
+        c.weir("storage", "adopt", k.dir, c.dir + "/second", "--yes")
+        k.adopt(0, "will be adopted", "--yes")    # the first controller needs only the metadata
 
 
 if __name__ == "__main__":

@@ -32,7 +32,7 @@ struct kafka_dir {
 	struct meta_properties whose;
 	struct verify_names names;
 	struct file *lock;
-	bool has_metadata;
+	bool has_metadata, has_replicas;
 };
 struct unfit { /* see struct verify */
 	struct unfit *next;
@@ -192,7 +192,7 @@ static bool has_later_leader(struct adoption *a, const char *path, const struct 
 	return has;
 }
 
-static void look_at_partition(struct adoption *a, const struct kafka_dir *d, const char *name)
+static void look_at_partition(struct adoption *a, struct kafka_dir *d, const char *name)
 {
 	const char *path = below(a, d->path, name);
 	const struct image_partition *p;
@@ -203,6 +203,7 @@ static void look_at_partition(struct adoption *a, const struct kafka_dir *d, con
 
 	if (!logdir_parse(str_of(name), &topic, &number) || strcmp(name, ADOPT_METADATA) == 0)
 		return;
+	d->has_replicas = true;
 	t = image_topic_named(a->kraft.image, topic);
 	p = t ? image_partition(t, number) : NULL;
 	if (!p || (partition_meta_read(&a->env, path, &id) == ERR_OK && !uuid_eq(id, t->id)))
@@ -218,7 +219,7 @@ static void look_at_partition(struct adoption *a, const struct kafka_dir *d, con
 			    "replica will be deleted");
 }
 
-static void look_at_dir(struct adoption *a, const struct kafka_dir *d)
+static void look_at_dir(struct adoption *a, struct kafka_dir *d)
 {
 	enum err e = verify_dir(&a->verify, d->path);
 
@@ -227,6 +228,35 @@ static void look_at_dir(struct adoption *a, const struct kafka_dir *d)
 	for (int32_t i = 0; i < d->names.n; i++)
 		if (d->names.v[i].is_dir)
 			look_at_partition(a, d, d->names.v[i].name);
+}
+
+static bool is_dir_named(const struct adoption *a, struct uuid id)
+{
+	for (int i = 0; i < a->cli->n_args; i++)
+		if (uuid_eq(a->dirs[i].whose.directory_id, id))
+			return true;
+	return false;
+}
+
+/* A recovery would take the gaps in the compacted logs of an omitted directory for damage.  Copies
+ * of the metadata alone, and brokers that an earlier run has adopted, need not be complete. */
+static void check_dirs_named(struct adoption *a, const struct image_broker *b)
+{
+	bool has_replicas = false, is_new = false;
+	int n_omitted = 0;
+
+	for (const struct kafka_dir *d = a->dirs; d < a->dirs + a->cli->n_args; d++) {
+		has_replicas |= d->whose.node_id == b->id && d->has_replicas;
+		is_new |= d->whose.node_id == b->id && verify_has(&d->names, ADOPT_METADATA);
+	}
+	for (int32_t i = 0; has_replicas && is_new && i < b->n_log_dirs; i++)
+		n_omitted += !is_dir_named(a, b->log_dirs[i]);
+	if (n_omitted > 0)
+		risk(a, arena_printf(&a->cli->mem, "broker %d", b->id).at,
+		     arena_printf(
+			     &a->cli->mem,
+			     "%d of its %d log directories are not named: name all of log.dirs",
+			     n_omitted, b->n_log_dirs));
 }
 
 /* ---- telling --------------------------------------------------------------------------------- */
@@ -349,6 +379,8 @@ static int adopt(struct adoption *a)
 		return code;
 	for (int i = 0; i < cli->n_args; i++)
 		look_at_dir(a, &a->dirs[i]);
+	for (int32_t i = 0; i < a->kraft.image->n_brokers; i++)
+		check_dirs_named(a, a->kraft.image->brokers[i]);
 	(out_is_for_people(cli) ? tell_plan : tell_json)(a);
 	if (a->n_risks > 0 && !cli_switch(cli, "accept-loss"))
 		return cli_fail(cli, CLI_UNSAFE,

@@ -46,6 +46,30 @@ static bool ends_torn(const struct compact_reader *r)
 	return batch_view(&b, at, BATCH_HEADER_BYTES) == BATCH_OK && b.size > r->bytes - r->at;
 }
 
+/* A damaged length or a zeroed block looks like a torn end, so every later byte is tried. */
+static bool may_hide_batch(const struct compact_reader *damaged)
+{
+	enum compact_read state = READ_MORE;
+	struct compact_reader r;
+	struct batch b;
+
+	compact_read_init(&r, WINDOW_BYTES);
+	r.file = damaged->file;
+	r.base = damaged->base;
+	r.bytes = damaged->bytes;
+	r.next_offset = damaged->next_offset;
+	r.at = r.window_at = damaged->at + 1;
+	while (r.bytes - r.at >= BATCH_HEADER_BYTES && state != READ_BATCH) {
+		state = compact_read_next(&r, &b);
+		if (state == READ_MORE && compact_read_fill(&r))
+			state = READ_BATCH;
+		r.at += state == READ_BAD;
+	}
+	r.file = NULL; /* the caller closes it */
+	compact_read_fini(&r);
+	return state == READ_BATCH;
+}
+
 static const char *read_batches(struct kraft *k, struct compact_reader *r, enum part part)
 {
 	const char *why = NULL;
@@ -56,7 +80,10 @@ static const char *read_batches(struct kraft *k, struct compact_reader *r, enum 
 		case READ_BATCH: why = take_batch(k, &b, part); break;
 		case READ_MORE: why = compact_read_fill(r) ? "it cannot be read" : NULL; break;
 		case READ_END: return NULL;
-		case READ_BAD: return part == PART_LAST && ends_torn(r) ? NULL : "it is damaged";
+		case READ_BAD:
+			return part == PART_LAST && ends_torn(r) && !may_hide_batch(r)
+				       ? NULL
+				       : "it is damaged";
 		}
 	return why;
 }
