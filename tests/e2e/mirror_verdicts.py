@@ -158,10 +158,12 @@ def a_promotion_waits_for_acls_that_could_not_be_listed() -> None:
     with mirror.pair(source_conf=OPEN_ACLS) as (source, copy), OldSource(source.bootstrap) as proxy:
         source.create("t", rf=1)
         source.weir("acls", "allow", "User:*", "all", "topics/t")
-        source.weir("acls", "deny", "User:mallory", "read", "topics/t")
-        proxy.change_acls = time_out
         mirror.create(copy, proxy, "--acls")
         mirror.wait_topic_state(copy, "t", "active")
+        wait_for(lambda: "User:*" in copy.weir("acls", "list").stdout, 60, "the first ACL")
+        proxy.change_acls = time_out
+        wait_note(copy, "the source does not list its ACLs")
+        source.weir("acls", "deny", "User:mallory", "read", "topics/t")
         with futures.ThreadPoolExecutor(1) as pool:
             promotion = pool.submit(mirror.promote, copy)
             try:

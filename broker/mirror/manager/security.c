@@ -124,7 +124,7 @@ static void on_acls(struct task_call *c, const void *response)
 	struct mirror_acl_rules rules;
 
 	/* A promotion does not wait for ACLs that the source will never list. */
-	m->has_current_acls |= is_lasting_failure(c, r);
+	m->has_current_acls = is_lasting_failure(c, r);
 	/* By the newest image: the mirror may have been switched while the source responded. */
 	if (!r || !check_response(t, "ACLs", "DESCRIBE", r->error_code) || !follows_source(m))
 		return;
