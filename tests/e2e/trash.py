@@ -339,6 +339,26 @@ def a_stray_directory_is_listed_restored_and_purged():
 
 
 @test
+def the_stray_directories_of_a_topic_with_the_longest_name_can_be_restored():
+    name = "t" * 249
+    with Cluster(1) as c:
+        c.create(name, [[1], [1]])
+        written = [write(c, name, 5, p) for p in (0, 1)]
+        c.weir("local", "down")
+        for p in (0, 1):
+            shutil.copytree(c.log_dir(1, name, p), f"{c.dir}/{name}-{p}")
+        restart_all(c)
+        delete(c, name, "--purge")
+        c.weir("local", "down")
+        for p in (0, 1):
+            shutil.move(f"{c.dir}/{name}-{p}", c.nodes[1]["dir"] + "/data")
+        restart_all(c)
+        wait_for(lambda: [i["records"] for i in items(c)] == [10], 30, "both directories in the trash")
+        c.weir("trash", "restore", items(c)[0]["id"], "--as", "back", "--accept-loss")
+        expect_eq([values(c, "back", p) for p in (0, 1)], written, "records")
+
+
+@test
 def committed_offsets_come_back_and_never_lie_beyond_the_end():
     with Cluster(3, {"offsets.topic.num.partitions": 1}) as c:
         c.create("t")

@@ -105,16 +105,20 @@ bool logdir_is_deleted(const char *name)
 	return str_has_suffix(str_of(name), str_of(DELETE));
 }
 
-/* The name is cut so that it still fits in 255 bytes with id and suffix, as Kafka does. */
+static size_t get_room(const char *suffix)
+{
+	return FILE_NAME_MAX - 1 - 32 - strlen(suffix);
+}
+
+/* The name is cut so that it still fits in 255 bytes with id and suffix. */
 static void add_suffix(const char *name, struct uuid id, const char *suffix,
 		       char out[LOGDIR_NAME_MAX])
 {
-	size_t room = FILE_NAME_MAX - 1 - 32 - strlen(suffix);
 	char hex[33];
 
 	for (int i = 0; i < 16; i++)
 		snprintf(hex + 2 * i, 3, "%02x", id.b[i]);
-	snprintf(out, LOGDIR_NAME_MAX, "%.*s.%s%s", (int)room, name, hex, suffix);
+	snprintf(out, LOGDIR_NAME_MAX, "%.*s.%s%s", (int)get_room(suffix), name, hex, suffix);
 }
 
 void logdir_future_name(const char *name, struct uuid unique, char out[LOGDIR_NAME_MAX])
@@ -153,6 +157,15 @@ bool logdir_stray_parse(struct str stray, struct str *name)
 void logdir_retired_name(const char *name, struct uuid id, enum logdir_fate fate,
 			 char out[LOGDIR_NAME_MAX])
 {
+	const char *number = strrchr(name, '-');
+	char shortened[LOGDIR_NAME_MAX];
+
+	/* A stray directory has no manifest, so the trash needs the partition in its name. */
+	if (fate == LOGDIR_STRAY && number && number - name > LOGDIR_UNCUT_MAX &&
+	    strlen(name) > get_room("-stray")) {
+		snprintf(shortened, sizeof(shortened), "%.*s%s", LOGDIR_UNCUT_MAX, name, number);
+		name = shortened;
+	}
 	add_suffix(name, id, fate == LOGDIR_DELETE ? DELETE : "-stray", out);
 }
 

@@ -10,6 +10,7 @@
 #include "broker/log/format/small_file.h"
 
 #define LOGDIR_NAME_MAX 256
+#define LOGDIR_UNCUT_MAX 200 /* a longer topic name may be cut in a name with a suffix */
 #define LOGDIR_MANIFEST "trash-manifest" /* trash_manifest.h */
 
 /* Takes .lock in dir (made when missing) until *lock is put.  ERR_LOCKED: it is taken elsewhere. */

@@ -68,7 +68,7 @@ struct trash_dir {
 	int64_t expires_ms; /* of the next entry; 0: not known */
 	bool may_expire;    /* for the job: log.trash.retention.ms is confirmed (agreement.h) */
 	int64_t measure_ms; /* when the entries are measured next; 0: never */
-	bool has_trims;
+	bool has_trims, needs_sync;
 	int64_t trim_evicted_ms; /* a repeated one, before its time; 0: never */
 	int64_t floor_ms;        /* trash_retention.h */
 };
@@ -723,8 +723,10 @@ static void purge_selected(struct trash *t, int dir, struct operation *op)
 			       arena_printf(&op->mem, "an entry in %s cannot be removed: %s", root,
 					    err_text(e)));
 	mem_free(rows);
-	/* A power failure must not bring them back. */
-	e = t->dirs[dir].index.rows.n < n ? t->env->files->sync_dir(t->env, root) : ERR_OK;
+	/* A power failure must not bring them back, nor those of a purge whose sync failed. */
+	t->dirs[dir].needs_sync |= t->dirs[dir].index.rows.n < n;
+	e = t->dirs[dir].needs_sync ? t->env->files->sync_dir(t->env, root) : ERR_OK;
+	t->dirs[dir].needs_sync = e != ERR_OK;
 	if (e == ERR_IO)
 		dirs_fail(t->broker->dirs, dir);
 	if (e && !op->error)

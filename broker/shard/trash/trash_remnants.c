@@ -11,7 +11,6 @@
 
 #define KINDS (WEIR__REMNANT_KIND__REMNANT_UNREADABLE + 1)
 #define PATHS_MAX 5
-#define UNCUT_NAME_MAX 200 /* a longer topic name may be cut in the name of a retired directory */
 
 struct search {
 	struct arena *mem;
@@ -73,8 +72,8 @@ static void search_replica(struct search *s, struct str name, const char *path)
 		plain = name;
 	if (!logdir_parse(plain, &topic, &partition))
 		topic = name;
-	if (s->topic.n > UNCUT_NAME_MAX && topic.n >= UNCUT_NAME_MAX
-		    ? memcmp(topic.at, s->topic.at, UNCUT_NAME_MAX) != 0
+	if (s->topic.n > LOGDIR_UNCUT_MAX && topic.n >= LOGDIR_UNCUT_MAX
+		    ? memcmp(topic.at, s->topic.at, LOGDIR_UNCUT_MAX) != 0
 		    : !str_eq(topic, s->topic))
 		return;
 	if (!partition_meta_read(s->index->env, path, &id) && !uuid_eq(id, s->topic_id))

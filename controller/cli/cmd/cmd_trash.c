@@ -398,7 +398,8 @@ const struct cmd trash_commands[] = {
 	  "weir trash restore orders --as orders-trimmed", .json = JSON_RESTORED,
 	  .run = cmd_trash_restore,
 	  .flags = { { "at", 0, "OFFSET|latest",
-		       "if trimmed ranges have gaps: the range with this offset, not the longest" },
+		       "if trimmed ranges have gaps: the first that reaches this offset, or the "
+		       "last" },
 		     FLAGS_RESTORE } },
 	{ "trash purge", "[ID|TOPIC]", 0, 1, "permanently delete items from the trash",
 	  "Needs confirmation on a terminal; otherwise pass --yes.",

@@ -425,8 +425,7 @@ static void warn_of_omitted_records(const struct restore *r)
 		if (e)
 			fprintf(stderr,
 				"warning: the trash has other records of %s-%d, such as offsets "
-				"%lld to "
-				"%lld; restore them as another topic with --at %lld\n",
+				"%lld to %lld; restore them as another topic with --at %lld\n",
 				r->item->newest->topic, p, (long long)e->start,
 				(long long)e->end - 1,
 				(long long)(e->start < r->plans[p].holders[0].start ? e->start
