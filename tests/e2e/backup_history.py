@@ -209,6 +209,21 @@ def no_group_is_restored_beyond_its_position_at_that_time():
 
 
 @test
+def a_share_group_that_cannot_be_restored_makes_the_restore_partial():
+    with Cluster(1, CONF, NEVER_FENCED) as c:
+        c.create("t", rf=1)
+        c.create("other", rf=1)
+        produce(c, "t", data=number_lines(0, 10))
+        set_offset(c, "queue", 4, "--share")
+        backup(c, "create", "t")
+        c.weir("groups", "delete", "queue", "--yes")
+        c.weir("groups", "reset-offsets", "queue", "other", "--to", "0", "--yes")    # a consumer group takes the name
+        backup(c, "restore", "t", "--as", "back", code=4, says="share group queue is not restored")
+        c.weir("groups", "delete", "queue", "--yes")
+        expect_eq(restore_offsets(c, "back", ["queue"]), [4], "the offset after a second run")
+
+
+@test
 def offsets_of_a_truncated_log_are_not_used():
     with Cluster(2, CONF) as c:
         c.create("t", [[1, 2]])

@@ -228,13 +228,6 @@ static bool close_after(int fd, bool ok)
 	return ok;
 }
 
-static bool sync_path(const char *path)
-{
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
-
-	return close_after(fd, fd >= 0 && fsync(fd) == 0);
-}
-
 static int write_manifest(struct backup_dir *d, const Weir__BackupManifest *m, const char *path)
 {
 	const char *temporary = path_in(d, MANIFEST ".new");
@@ -242,7 +235,7 @@ static int write_manifest(struct backup_dir *d, const Weir__BackupManifest *m, c
 	int fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
 	if (!close_after(fd, fd >= 0 && write_at(fd, bytes, 0) && fsync(fd) == 0) ||
-	    !sync_path(d->path) || rename(temporary, path) != 0 || !sync_path(d->path))
+	    !path_sync(d->path) || rename(temporary, path) != 0 || !path_sync(d->path))
 		return fail_write(d, path);
 	return CLI_OK;
 }
@@ -262,10 +255,10 @@ static int sync_partition(struct backup_dir *d, const Weir__BackupTopic *t, size
 		if (!is_new && (!was || p->files[i]->end_offset <= was->end_offset))
 			continue;
 		backup_file_path(d, t->name, (int32_t)number, p->files[i], path);
-		if (!sync_path(path))
+		if (!path_sync(path))
 			return fail_write(d, path);
 		*strrchr(path, '/') = '\0';
-		if (is_new && i + 1 == p->n_files && !sync_path(path))
+		if (is_new && i + 1 == p->n_files && !path_sync(path))
 			return fail_write(d, path);
 	}
 	return CLI_OK;
@@ -289,7 +282,7 @@ int backup_dir_commit(struct backup_dir *d, const Weir__BackupManifest *previous
 		for (size_t k = 0; !code && k < t->n_partitions; k++)
 			code = sync_partition(d, t, k, before, next->generation);
 	}
-	if (!code && (!sync_path(own) || !sync_path(data)) && errno != ENOENT)
+	if (!code && (!path_sync(own) || !path_sync(data)) && errno != ENOENT)
 		code = fail_write(d, own);
 	if (!code && previous)
 		code = write_manifest(d, previous,
@@ -540,7 +533,7 @@ void backup_dir_remove_unused(struct backup_dir *d)
 		is_known = note_manifest(d, d->earlier[i], &used);
 	if (is_known && d->store)
 		freed = backup_store_remove_unused(d->store, &used.by_path);
-	else if (is_known && sync_path(d->path))
+	else if (is_known && path_sync(d->path))
 		freed = remove_unused(d, &used);
 	if (freed > 0)
 		fprintf(stderr, "deleted %s of data that no generation uses\n",

@@ -16,6 +16,7 @@ enum { LIST_VERSION = 4, COMMIT_VERSION = 8 };
 #define BATCH_GROUPS 256 /* share their round trips, and are in memory together */
 #define RETRY (-1)       /* in place of an exit code */
 #define IS_ACTIVE (-2)   /* likewise: the group has members */
+#define IS_REFUSED (-3)  /* likewise: the cluster cannot have this share group */
 
 static int judge_error(struct backup_cluster *c, struct str group, int error)
 {
@@ -296,7 +297,7 @@ static int reset_share_group(struct backup_cluster *c, struct restored_commit *v
 		fprintf(stderr, "warning: share group %s is not restored: %s\n",
 			text_of_user_str(c->cli, v->group),
 			text_of_user_str(c->cli, out.error_message));
-		return CLI_OK;
+		return IS_REFUSED;
 	}
 	code = judge_error(c, v->group, out.error_code);
 	for (int32_t i = 0; i < out.n_responses; i++)
@@ -432,7 +433,7 @@ static int commit_groups(struct backup_cluster *c, struct restored_group *groups
 
 /* Returns the number of groups that are left for another attempt. */
 static int drop_finished(struct cli *cli, struct restored_group *groups, int n,
-			 int *n_active_groups)
+			 struct skipped_groups *skipped)
 {
 	int n_left = 0;
 
@@ -441,8 +442,9 @@ static int drop_finished(struct cli *cli, struct restored_group *groups, int n,
 			fprintf(stderr,
 				"note: group %s has members, so its offsets were not changed\n",
 				text_of_user_str(cli, groups[i].v->group));
-			++*n_active_groups;
+			skipped->n_active++;
 		}
+		skipped->n_refused += groups[i].code == IS_REFUSED;
 		if (groups[i].code == RETRY)
 			groups[n_left++] = groups[i];
 	}
@@ -450,7 +452,7 @@ static int drop_finished(struct cli *cli, struct restored_group *groups, int n,
 }
 
 static int restore_batch(struct backup_cluster *c, struct restored_group *groups, int n,
-			 int *n_active_groups)
+			 struct skipped_groups *skipped)
 {
 	int code = CLI_OK;
 
@@ -460,7 +462,7 @@ static int restore_batch(struct backup_cluster *c, struct restored_group *groups
 		int n_before = n;
 
 		code = commit_groups(c, groups, n);
-		n = drop_finished(c->cli, groups, n, n_active_groups);
+		n = drop_finished(c->cli, groups, n, skipped);
 		arena_release(&c->cli->mem, mark);
 		if (n < n_before)
 			c->stalled_ms = 0;
@@ -471,7 +473,7 @@ static int restore_batch(struct backup_cluster *c, struct restored_group *groups
 }
 
 int backup_offsets_restore(struct backup_cluster *c, struct restored_commit *v, size_t n,
-			   int *n_active_groups)
+			   struct skipped_groups *skipped)
 {
 	struct restored_group groups[BATCH_GROUPS];
 	int code = CLI_OK, n_groups = 0;
@@ -483,7 +485,7 @@ int backup_offsets_restore(struct backup_cluster *c, struct restored_commit *v, 
 			end++;
 		groups[n_groups++] = (struct restored_group){ v + first, end - first, RETRY };
 		if (n_groups == BATCH_GROUPS || end == n) {
-			code = restore_batch(c, groups, n_groups, n_active_groups);
+			code = restore_batch(c, groups, n_groups, skipped);
 			n_groups = 0;
 		}
 	}

@@ -17,7 +17,11 @@ struct restored_commit {
 /* A saved commit for `topic`, at most at `end`. */
 struct restored_commit backup_offsets_limit(const Weir__BackupCommit *, const char *topic,
 					    int64_t end);
-/* Commits those that their group lacks or exceeds; sorts the array.  A group with members is left
- * alone, named on stderr and counted. */
+struct skipped_groups {
+	int n_active;  /* they have members */
+	int n_refused; /* share groups: they are disabled, or another type of group has the name */
+};
+/* Commits those that their group lacks or exceeds; sorts the array.  Skipped groups are named on
+ * stderr. */
 must_check int backup_offsets_restore(struct backup_cluster *, struct restored_commit *, size_t n,
-				      int *n_active_groups);
+				      struct skipped_groups *);

@@ -1,6 +1,7 @@
 /* backup_restore.h - the part of cmd_backup_restore.c that `weir tier restore` shares. */
 #pragma once
 #include "controller/cli/backup/backup_append.h"
+#include "controller/cli/backup/backup_offsets.h"
 #include "controller/cli/backup/backup_settings.h"
 
 enum target_state { TARGET_ABSENT, TARGET_RUNNING, TARGET_DONE };
@@ -23,7 +24,7 @@ struct restore_run {
 	const char *age; /* --until, if it is relative to now; else NULL */
 	struct restore_target *targets;
 	size_t n_targets;
-	int n_active_groups;
+	struct skipped_groups skipped_groups;
 };
 
 void restore_add_note(struct restore_run *, struct restore_target *, struct str);

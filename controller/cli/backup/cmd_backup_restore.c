@@ -567,7 +567,7 @@ static int restore_offsets(struct restore_run *r)
 		for (size_t i = 0; i < t->source->n_share_starts; i++)
 			v[n++] = fit_position(t, t->source->share_starts[i], true);
 	}
-	return backup_offsets_restore(&r->cluster, v, n, &r->n_active_groups);
+	return backup_offsets_restore(&r->cluster, v, n, &r->skipped_groups);
 }
 
 static const struct out_column columns[] = {
@@ -632,16 +632,20 @@ static int finish_restore(struct restore_run *r)
 	int code = CLI_OK;
 
 	if (cli->n_args == 1 && !(code = backup_settings_restore(&r->cluster, r->manifest)) &&
-	    r->n_active_groups == 0 && !cli_switch(cli, "no-acls"))
+	    r->skipped_groups.n_active == 0 && !cli_switch(cli, "no-acls"))
 		code = backup_acls_restore(&r->cluster, r->manifest);
 	if (code)
 		return cli_fail(
 			cli, CLI_PARTLY,
 			"topics and offsets are restored; run the command again for the rest");
-	if (r->n_active_groups > 0 && !cli_flag(cli, "as"))
+	if (r->skipped_groups.n_active > 0 && !cli_flag(cli, "as"))
 		return cli_fail(cli, CLI_PARTLY,
 				"the topics are restored; stop the groups' consumers and run the "
 				"command again, or run it with --no-offsets");
+	if (r->skipped_groups.n_refused > 0)
+		return cli_fail(cli, CLI_PARTLY,
+				"the topics are restored, but not every share group; remove the "
+				"cause and run the command again, or run it with --no-offsets");
 	remove_marks(r);
 	return check_generation_complete(r);
 }

@@ -162,25 +162,31 @@ enum err file_write_private(const char *path, struct str text, bool may_overwrit
 	return write_synced(path, text, may_overwrite, NULL);
 }
 
-static enum err sync_parent(const char *path)
+bool path_sync(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC), error;
+
+	if (fd < 0)
+		return false;
+	error = fsync(fd) == 0 ? 0 : errno;
+	close(fd);
+	errno = error;
+	return error == 0;
+}
+
+static bool sync_parent(const char *path)
 {
 	char copy[PATH_BYTES];
-	enum err e;
-	int fd;
 
 	(void)snprintf(copy, sizeof(copy), "%s", path);
-	if ((fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
-		return err_of(errno);
-	e = fsync(fd) == 0 ? ERR_OK : err_of(errno);
-	close(fd);
-	return e;
+	return path_sync(dirname(copy));
 }
 
 enum err file_write_owned(const char *path, struct str text, struct file_access access)
 {
 	enum err e = write_synced(path, text, true, &access);
 
-	return e ? e : sync_parent(path);
+	return e || sync_parent(path) ? e : err_of(errno);
 }
 
 enum err dirs_make(const char *path)
@@ -198,8 +204,9 @@ enum err dirs_make(const char *path)
 		if (mkdir(part, 0755) != 0) {
 			if (errno != EEXIST)
 				return err_of(errno);
-		} else if (sync_parent(part) == ERR_IO) { /* the parent need not be readable */
-			return ERR_IO;
+		} else if (!sync_parent(part) && errno != EACCES && errno != EINVAL) {
+			return err_of(
+				errno); /* the parent need not be readable, or support a sync */
 		}
 	}
 	return ERR_OK;

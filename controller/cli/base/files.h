@@ -23,6 +23,7 @@ struct file_access {
 must_check enum err file_write_owned(const char *path, struct str, struct file_access);
 must_check enum err dirs_make(const char *path); /* and its parents */
 bool file_write_fully(int fd, const char *at, size_t n); /* false: see errno */
+bool path_sync(const char *path); /* a file or a directory; false: see errno */
 const char *path_make_absolute(struct cli *, const char *path);
 /* The last value of `key` in a .properties text, in cli->mem; null: not there. */
 struct str properties_get(struct cli *, struct str text, const char *key);
