@@ -104,6 +104,8 @@ bool constraint_may_move(const struct layout_replica *r, enum balance_goal goal)
 		return false;
 	if (goal != BALANCE_RACKS && r->at.disk == BALANCE_DISK_UNKNOWN)
 		return false;
+	if (p->model->is_below_min_isr && (goal == BALANCE_BYTES || goal == BALANCE_LEADERS))
+		return false;
 	/* Evenness can wait until a partition has recovered; a full disk cannot. */
 	return goal <= BALANCE_CAPACITY ? constraint_count_sources(p) > 0
 					: constraint_is_healthy(p);

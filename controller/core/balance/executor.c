@@ -102,13 +102,24 @@ static bool is_repair_needless(const struct balance_facts *f, const struct image
 	return (enum balance_goal)p->move_goal == BALANCE_REPLICATION;
 }
 
+/* Returns whether the copy has stalled. */
+static bool avoid_stalled_target(const struct balance_facts *f, const struct balance_task *t)
+{
+	struct balance_presence *target = balance_roster_find(f->roster, t->to);
+
+	if (target == NULL || f->now_ms - t->progress_ms < f->conf.stall_ms)
+		return false;
+	target->avoided_until_ms = f->now_ms + f->conf.stall_ms;
+	return true;
+}
+
 /* A restart must not cost a target its copy: it may be away for the settling time, and after a
  * controlled shutdown until it is lost. */
 static const char *find_cancel_reason(const struct supervision *s, const struct balance_task *t,
 				      const struct image_partition *p)
 {
 	const struct balance_facts *f = s->facts;
-	struct balance_presence *target = balance_roster_find(f->roster, t->to);
+	const struct balance_presence *target = balance_roster_find(f->roster, t->to);
 	struct arena *a = s->orders->arena;
 
 	if (is_repair_needless(f, p))
@@ -120,9 +131,8 @@ static const char *find_cancel_reason(const struct supervision *s, const struct 
 	if (!target->is_active && (target->is_held || !target->is_shut_down) &&
 	    f->now_ms - target->since_ms >= f->conf.settle_ms)
 		return arena_printf(a, "broker %d is away", t->to).at;
-	if (f->now_ms - t->progress_ms < f->conf.stall_ms)
+	if (!avoid_stalled_target(f, t))
 		return NULL;
-	target->avoided_until_ms = f->now_ms + f->conf.stall_ms;
 	return arena_printf(a, "the copy to broker %d stalled", t->to).at;
 }
 
@@ -161,8 +171,11 @@ static enum task_fate supervise_replica(const struct supervision *s, struct bala
 	t->is_repair = balance_is_replica_lost(f, p, t->from);
 	if (!expects_progress(s, t, p))
 		t->progress_ms = f->now_ms;
-	if (s->verdict->is_outage || !balance_can_cancel(p) ||
-	    (reason = find_cancel_reason(s, t, p)) == NULL)
+	if (!balance_can_cancel(p)) {
+		(void)avoid_stalled_target(f, t); /* the next plan then replaces it */
+		return TASK_RUNS;
+	}
+	if (s->verdict->is_outage || (reason = find_cancel_reason(s, t, p)) == NULL)
 		return TASK_RUNS;
 	balance_add_order(s->orders, (struct balance_order){ .kind = BALANCE_ORDER_CANCEL,
 							     .topic_id = t->topic_id,

@@ -184,7 +184,8 @@ static void index_replica(struct layout *l, struct layout_replica *r,
 		disk = b->model->n_disks == 1 ? 0 : BALANCE_DISK_UNKNOWN;
 	r->origin = r->at = (struct layout_place){ b, disk };
 	r->was_in_sync = model->is_in_sync;
-	r->was_offline = model->is_offline || (disk >= 0 && b->disks[disk].is_failed);
+	r->was_offline =
+		model->is_offline || model->is_stalled || (disk >= 0 && b->disks[disk].is_failed);
 	add_load(r, 1);
 }
 

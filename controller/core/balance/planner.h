@@ -45,6 +45,7 @@ struct balance_replica {
 	int32_t broker; /* id */
 	int16_t disk;   /* index in the broker's disks */
 	bool is_in_sync, is_offline; /* offline: its disk failed */
+	bool is_stalled;             /* its copy makes no progress, so it is replaced */
 };
 enum balance_mobility {
 	BALANCE_MOVABLE,
@@ -60,6 +61,7 @@ struct balance_partition {
 	int64_t bytes, forecast_bytes; /* of one replica: now; at the end of the forecast */
 	int64_t leader_rate;           /* bytes a second that clients write and read */
 	enum balance_mobility mobility;
+	bool is_below_min_isr; /* by its replication factor: a copy would stop acks=all writes */
 };
 
 struct balance_limits {

@@ -6,6 +6,7 @@
 #include "common/base/text.h"
 #include "common/meta/config/topic_conf.h"
 #include "common/meta/demotion.h"
+#include "common/meta/health/census.h"
 
 #define STALE_INTERVALS 3
 #define STALE_SLACK_MS 2000
@@ -111,10 +112,23 @@ enum balance_broker_state balance_judge_broker(const struct balance_facts *f, in
 									 : BALANCE_BROKER_AWAY;
 }
 
+/* Another new replica is in sync, so the move cannot be cancelled: only this target is replaced. */
+static bool is_stalled_target(const struct balance_facts *f, const struct image_partition *p,
+			      int32_t broker)
+{
+	const struct balance_presence *target;
+
+	if (p->move_goal == 0 || !image_ids_has(&p->adding, broker) ||
+	    image_ids_has(&p->isr, broker) || balance_can_cancel(p))
+		return false;
+	target = balance_roster_find(f->roster, broker);
+	return target != NULL && f->now_ms < target->avoided_until_ms;
+}
+
 bool balance_is_replica_lost(const struct balance_facts *f, const struct image_partition *p,
 			     int32_t broker)
 {
-	return image_ids_has(&p->offline, broker) ||
+	return image_ids_has(&p->offline, broker) || is_stalled_target(f, p, broker) ||
 	       balance_judge_broker(f, broker) == BALANCE_BROKER_LOST;
 }
 
@@ -316,7 +330,7 @@ static void shape_broker(const struct balance_facts *f, struct balance_broker *b
 int32_t balance_shape_model(const struct balance_facts *f, struct balance_model *m)
 {
 	const struct image_topic *t = NULL;
-	int32_t n_operator_moves = 0, divisor = f->is_evening ? 2 : 1;
+	int32_t n_operator_moves = 0, min_isr = 1, divisor = f->is_evening ? 2 : 1;
 	bool is_pinned = false;
 
 	/* A plan goes on to half the tolerance; those that continue it must not stop short. */
@@ -336,6 +350,7 @@ int32_t balance_shape_model(const struct balance_facts *f, struct balance_model 
 		if (t == NULL || !uuid_eq(t->id, part->topic_id)) {
 			t = image_topic_by_id(f->image, part->topic_id);
 			is_pinned = is_topic_pinned(t);
+			min_isr = census_min_isr(f->image, t);
 		}
 		p = image_partition(t, part->number);
 		n_operator_moves += image_is_moving(p) && p->move_goal == 0;
@@ -344,6 +359,10 @@ int32_t balance_shape_model(const struct balance_facts *f, struct balance_model 
 		if (mobility == BALANCE_MOVABLE && part->mobility == BALANCE_FIXED)
 			mobility = BALANCE_REPAIR_ONLY;
 		part->mobility = mobility;
+		part->is_below_min_isr = part->n_replicas < min_isr;
+		for (int32_t r = 0; r < part->n_replicas; r++)
+			part->replicas[r].is_stalled =
+				is_stalled_target(f, p, part->replicas[r].broker);
 	}
 	return n_operator_moves;
 }

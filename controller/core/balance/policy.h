@@ -48,7 +48,8 @@ struct balance_facts {
 };
 
 enum balance_broker_state balance_judge_broker(const struct balance_facts *, int32_t broker);
-/* Tells whether the replica is on a lost broker or a failed disk. */
+/* Tells whether the replica is on a lost broker or a failed disk, or is a stalled copy in a move
+ * that cannot be cancelled. */
 bool balance_is_replica_lost(const struct balance_facts *, const struct image_partition *,
 			     int32_t broker);
 bool balance_has_lost_replicas(const struct balance_facts *); /* visits every partition */

@@ -47,6 +47,8 @@ const char *balance_explain_move(const struct balance_facts *f, const struct bal
 	for (int32_t i = 0; m->goal == BALANCE_REPLICATION && i < part->n_replicas; i++)
 		if (part->replicas[i].broker == m->from && part->replicas[i].is_offline)
 			reason = arena_printf(a, "a disk of broker %d failed", m->from).at;
+		else if (part->replicas[i].broker == m->from && part->replicas[i].is_stalled)
+			reason = arena_printf(a, "the copy to broker %d stalled", m->from).at;
 	if (m->goal == BALANCE_CAPACITY)
 		reason = arena_printf(a, "a disk of broker %d would be more than %d%% full",
 				      m->from, g->model.limits.disk_percent)

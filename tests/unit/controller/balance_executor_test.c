@@ -506,6 +506,63 @@ TEST(a_repair_leaves_a_target_that_keeps_crashing_or_is_silent)
 	}
 }
 
+TEST(a_stalled_copy_is_replaced_although_another_of_its_partition_is_in_sync)
+{
+	struct stage s;
+	struct image_ids targets;
+	int32_t copied, stalled;
+
+	open_stage(&s, 6, 1, "123");
+	s.facts.conf.moves_max = 2;
+	unregister_broker(&s, 2);
+	unregister_broker(&s, 3);
+	run_rounds(&s, 4);
+	EXPECT_EQ(get_partition(&s, 0)->adding.n, 2);
+	copied = get_partition(&s, 0)->adding.v[0];
+	stalled = get_partition(&s, 0)->adding.v[1];
+	join_isr(&s, 0, copied);
+	for (int minute = 0; minute < 13; minute++) {
+		targets = image_targets(get_partition(&s, 0));
+		EXPECT(minute > 9 || image_ids_has(&targets, stalled));
+		run_round(&s, MINUTE_MS);
+	}
+	finish_copies(&s);
+	targets = get_partition(&s, 0)->replicas;
+	EXPECT(targets.n == 3 && image_ids_has(&targets, copied));
+	EXPECT(!image_ids_has(&targets, stalled));
+	close_stage(&s);
+}
+
+static void set_min_isr(struct stage *s, char digit)
+{
+	Weir__AlterConfigsResource r = WEIR__ALTER_CONFIGS_RESOURCE__INIT;
+	Weir__AlterConfig c = WEIR__ALTER_CONFIG__INIT;
+	Weir__AlterConfigs m = WEIR__ALTER_CONFIGS__INIT;
+
+	c.name = (char[]){ "min.insync.replicas" };
+	c.value = (char[]){ digit, 0 };
+	r.type = IMAGE_TOPIC;
+	r.name = (char[]){ "t" };
+	r.configs = (Weir__AlterConfig *[]){ &c };
+	m.resources = (Weir__AlterConfigsResource *[]){ &r };
+	m.n_resources = r.n_configs = 1;
+	ctlworld_do(&s->world, &(struct ctl_cmd){ .kind = CTL_ALTER_CONFIGS, .alter_configs = &m });
+}
+
+TEST(no_copy_for_evenness_stops_the_writes_of_a_partition)
+{
+	struct stage s;
+
+	open_stage(&s, 2, 4, "1");
+	set_min_isr(&s, '2');
+	run_rounds(&s, 5);
+	EXPECT_EQ(s.executor.n_tasks, 0);
+	set_min_isr(&s, '1');
+	run_rounds(&s, 5);
+	EXPECT(s.executor.n_tasks > 0);
+	close_stage(&s);
+}
+
 TEST(a_repair_waits_only_for_the_slots_of_other_repairs)
 {
 	struct stage s;

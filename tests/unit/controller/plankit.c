@@ -52,7 +52,7 @@ struct balance_partition *plankit_add_partition(struct plankit *k, const char *b
 	p->replicas = arena_must(&k->arena, REPLICAS_MAX * sizeof *p->replicas);
 	for (; *brokers; brokers++)
 		p->replicas[p->n_replicas++] =
-			(struct balance_replica){ *brokers - '0', 0, true, false };
+			(struct balance_replica){ *brokers - '0', .is_in_sync = true };
 	return p;
 }
 
@@ -136,8 +136,8 @@ static void copy_replica(struct plankit *k, const struct balance_move *m, double
 
 	int32_t n_racks = count_racks(k, p);
 	add_forecast(forecasts, r, -(double)p->forecast_bytes);
-	*r = (struct balance_replica){ m->to, m->to_disk, m->from != m->to || r->is_in_sync,
-				       false };
+	*r = (struct balance_replica){ m->to, m->to_disk,
+				       .is_in_sync = m->from != m->to || r->is_in_sync };
 	add_forecast(forecasts, r, (double)p->forecast_bytes);
 	CHECK(k, count_racks(k, p) >= n_racks);
 

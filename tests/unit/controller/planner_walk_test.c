@@ -58,7 +58,7 @@ static void build_cluster(struct plankit *k, struct prng *r, const struct shape 
 				broker = (broker + 1) % n_used;
 			int16_t disk = (int16_t)draw(r, 0, k->model.brokers[broker].n_disks - 1);
 			p->replicas[p->n_replicas++] =
-				(struct balance_replica){ broker, disk, true, false };
+				(struct balance_replica){ broker, disk, .is_in_sync = true };
 			bytes += p->bytes;
 		}
 	}
