@@ -172,19 +172,39 @@ static void take_back(struct ctl_result *r, const struct owner *o, const char *c
 	}
 }
 
+/* An operator who sets the rates during a move takes them over, but not the topics' lists. */
+static bool has_throttles(struct ctl_result *r)
+{
+	const struct image *im = r->ctl->image;
+	struct owner o;
+
+	for (int32_t i = 0; i < im->n_brokers; i++) {
+		o = owner_broker(r, im->brokers[i]);
+		if (is_throttled(&o, rates))
+			return true;
+	}
+	for (int32_t i = 0; i < r->n_records; i++) {
+		const Weir__MetadataRecord *m = r->records[i];
+		const struct image_topic *t =
+			m->body_case == WEIR__METADATA_RECORD__BODY_PARTITION_CHANGE
+				? find_topic_by_id(im, &m->partition_change->topic_id)
+				: NULL;
+
+		if (t == NULL)
+			continue;
+		o = owner_topic(t);
+		if (is_throttled(&o, lists))
+			return true;
+	}
+	return false;
+}
+
 void end_throttles(struct ctl_result *r)
 {
-	bool is_needed = false, any = false;
+	bool is_needed = false;
 	const struct image *im;
 
-	if (!may_end_a_move(r))
-		return;
-	for (int32_t i = 0; i < r->ctl->image->n_brokers && !any; i++) {
-		struct owner o = owner_broker(r, r->ctl->image->brokers[i]);
-
-		any = is_throttled(&o, rates);
-	}
-	if (!any)
+	if (!may_end_a_move(r) || !has_throttles(r))
 		return;
 	im = view(r); /* not asked again below: its rows stay */
 	for (int32_t i = 0; i < im->n_topics; i++) {

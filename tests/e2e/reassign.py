@@ -89,6 +89,20 @@ def a_target_that_is_down_is_waited_for_and_a_cancel_restores():
 
 
 @test
+def a_move_that_will_stop_writes_or_wait_for_a_dead_broker_draws_a_warning():
+    with Cluster(4) as c:
+        c.create("single", [[4]], min_insync_replicas=2)
+        c.create("t", [[1, 2, 3]])
+        said = c.weir("brokers", "drain", "4", "--dry-run").stderr
+        expect("single-0" in said and "refuse acks=all" in said and "cannot finish" not in said, said)
+        c.kill(2)
+        c.wait_isr("t", [1, 3])
+        said = c.weir("brokers", "drain", "3", "--dry-run").stderr
+        expect("weir brokers drain 2" in said and "refuse acks=all" not in said, said)
+        expect("cannot finish" not in c.weir("brokers", "drain", "2", "--dry-run").stderr, "a warning of the drained broker")
+
+
+@test
 def a_replica_that_was_taken_away_while_down_lets_go_when_it_is_back():
     with Cluster() as c:
         c.create("t", [[1, 2]], min_insync_replicas=1)
@@ -206,6 +220,18 @@ def a_throttle_that_is_lifted_holds_nothing_back():
         expect_eq(len(reassignments(c)), PIECES, "under way")
         set_config(c, BROKER, "", leader_replication_throttled_rate=None, follower_replication_throttled_rate=None)
         finished(c)     # at its rate it would take hours
+
+
+@test
+def the_lists_of_a_throttle_end_with_the_move_although_an_operator_changed_the_rates():
+    with Cluster(2) as c:
+        c.create("t", [[1]] * PIECES, min_insync_replicas=1)
+        fill(c, "t")
+        c.weir("replicas", "reassign", "--topics", "t", "--to", "2", "--throttle", "1kB/s", "--no-wait")
+        for broker in 1, 2:
+            c.weir("configs", "set", f"brokers/{broker}", *(f"{side}.replication.throttled.rate={1 << 30}" for side in ("leader", "follower")))
+        finished(c)
+        wait_for(lambda: "throttled" not in c.weir("configs", "get", "topics/t").stdout, 30, "the end of the lists")
 
 
 @test

@@ -13,6 +13,7 @@
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/model/placement/plan_by_load.h"
 #include "controller/cli/model/placement/plan_space.h"
+#include "controller/cli/model/placement/plan_stalls.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/visibility.h"
 
@@ -478,8 +479,10 @@ static int carry_out(struct cli *cli, const struct view *v, struct plan *plan, b
 		      "broker "
 		      "config replica.alter.log.dirs.io.max.bytes.per.second does\n",
 		      stderr);
-	if (!cancel && !cli_flag(cli, "saved"))
+	if (!cancel && !cli_flag(cli, "saved")) {
 		plan_warn_of_space(cli, v, plan);
+		plan_warn_of_stalls(v->image, plan);
+	}
 	if (cli_switch(cli, "dry-run"))
 		return try_out(cli, plan, cancel);
 	if ((code = move_submit(cli, plan, cancel, &results)))

@@ -218,3 +218,8 @@ bool plan_has(const struct plan *p, struct str topic, int32_t partition)
 			return true;
 	return false;
 }
+
+bool plan_adds_replica(const struct plan_item *item)
+{
+	return !item->is_under_way && image_ids_without(&item->replicas, &item->old).n > 0;
+}

@@ -49,3 +49,4 @@ void plan_rebalance(struct cli *, const struct image *, struct plan *);
 void plan_fill(struct cli *, const struct image *, int32_t broker, struct plan *);
 /* Partitions that the broker leads, or is preferred for, get another replica in front. */
 void plan_demote(struct cli *, const struct image *, int32_t broker, struct plan *);
+bool plan_adds_replica(const struct plan_item *); /* whose copy is not under way yet */

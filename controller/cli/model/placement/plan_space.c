@@ -8,18 +8,13 @@
 #include "controller/cli/model/broker_dirs.h"
 #include "controller/cli/model/placement/replica_places.h"
 
-static bool adds_replica(const struct plan_item *item)
-{
-	return !item->is_under_way && image_ids_without(&item->replicas, &item->old).n > 0;
-}
-
 /* -1: the item copies nothing, or the partition has no leader. */
 static int32_t find_source(const struct image *im, const struct plan_item *item)
 {
 	const struct image_topic *t = image_topic_named(im, item->topic);
 	const struct image_partition *p = t ? image_partition(t, item->partition) : NULL;
 
-	return p && (item->dirs || adds_replica(item)) ? p->leader : -1;
+	return p && (item->dirs || plan_adds_replica(item)) ? p->leader : -1;
 }
 
 static void read_sizes(struct cli *cli, const struct image *im, const struct image_broker *source,
@@ -77,7 +72,7 @@ static void check_target(struct cli *cli, const struct view *v, int32_t broker,
 	int64_t free_bytes = sum_free_bytes(v, broker), bytes = 0;
 
 	for (int i = 0; i < plan->n; i++)
-		if (adds_replica(&plan->v[i]) && image_ids_has(&plan->v[i].replicas, broker) &&
+		if (plan_adds_replica(&plan->v[i]) && image_ids_has(&plan->v[i].replicas, broker) &&
 		    !image_ids_has(&plan->v[i].old, broker))
 			bytes += sizes[i];
 	if (free_bytes >= 0 && bytes > free_bytes)
