@@ -79,6 +79,7 @@ struct client {
 	struct usage *usage;        /* charge.h; NULL: of nobody yet */
 	struct timer throttle;      /* a quota is used up: until then it is not read */
 	int64_t throttled_until_ms; /* 0: it is not held back */
+	int64_t throttled_at_ms;    /* when that was last set */
 	int64_t counted_until_ms;   /* that it is, in numbers */
 	struct shard_affinity affinity;
 	struct shard *move_to;      /* while MOVING */

@@ -16,6 +16,7 @@ struct usage {
 	int32_t n; /* connections */
 	struct metric *v;
 	struct meta_rows *quotas; /* by which the buckets were chosen */
+	int64_t chosen_ms;
 	struct bucket *bucket[QUOTA_KEYS];
 	struct str name, row; /* of the table; of the numbers */
 	struct str principal, client;
@@ -185,6 +186,7 @@ static struct bucket *bucket_of(struct req *q, struct usage *u, enum quota_key k
 	if (u->quotas != now) {
 		drop_buckets(q->shard->broker->buckets, u);
 		u->quotas = meta_rows_get((struct meta_rows *)(uintptr_t)now);
+		u->chosen_ms = env_mono_ms(q->shard->env);
 		for (int k = 0; k < QUOTA_KEYS; k++)
 			if (k != QUOTA_CONNECTIONS)
 				u->bucket[k] = choose(q, u, (enum quota_key)k);
@@ -192,9 +194,11 @@ static struct bucket *bucket_of(struct req *q, struct usage *u, enum quota_key k
 	return u->bucket[key];
 }
 
+/* Another connection of the same client may have chosen the new buckets already. */
 bool charge_is_old(const struct client *c)
 {
-	return c->usage && c->usage->quotas != quotas_now(c);
+	return c->usage &&
+	       (c->usage->quotas != quotas_now(c) || c->usage->chosen_ms > c->throttled_at_ms);
 }
 
 /* ---- using ----------------------------------------------------------------------------------- */

@@ -45,6 +45,7 @@ int64_t client_throttle(struct client *c, int64_t ms)
 		return 0;
 	if (c->throttled_until_ms)
 		timer_clear(c->home->shard->env, &c->throttle);
+	c->throttled_at_ms = now_ms;
 	c->throttled_until_ms = now_ms + ms;
 	wait(c, now_ms);
 	return added_ms;

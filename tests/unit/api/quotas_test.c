@@ -151,6 +151,7 @@ TEST(nobody_gets_round_a_quota_by_saying_that_he_is_a_broker)
 
 TEST(a_quota_that_is_raised_lets_go_within_a_second)
 {
+	struct conn other = { 0 };
 	struct api_rig r;
 
 	begin(&r);
@@ -159,9 +160,12 @@ TEST(a_quota_that_is_raised_lets_go_within_a_second)
 	fake_env_pass(&r.fake, 5000);
 	EXPECT(r.conn.is_paused);
 	set_quota(&r.shard, "app", "producer_byte_rate", 0);
+	clients_accept(&r.broker, &r.fake.env, &other);
+	produce(&r, &other, "app", VERSION); /* it shares the usage, and sees the change first */
 	fake_env_pass(&r.fake, 1000);
 	EXPECT(!r.conn.is_paused);
 	produce(&r, &r.conn, "app", VERSION);
 	EXPECT(!r.conn.is_paused);
+	fake_conn_forget(&other);
 	end(&r);
 }
