@@ -289,9 +289,6 @@ static void on_down(void *arg, struct rpc *rpc, enum err why)
 	/* It was there a moment ago, and mostly is again at once: a restart, not a failure. */
 	if (had_hello)
 		p->tries = 0;
-	/* We closed it ourselves, and there is nothing to come back to. */
-	if (p->is_self)
-		return;
 	timer_after_ms(q->env, &p->retry,
 		       why == ERR_DENIED ? rpc_denied_ms(&q->env->prng, p->tries++)
 					 : rpc_backoff_ms(&q->env->prng, p->tries++, RETRY_MIN_MS,
@@ -313,7 +310,8 @@ static void on_push(void *arg, struct rpc *rpc, const ProtobufCMessage *m)
 		p->has_hello = true;
 		if (p->hello.self.who.id == q->o->id &&
 		    uuid_eq(p->hello.self.who.directory, q->o->directory)) {
-			p->is_self = true; /* an alias of our own address */
+			/* An alias of our own address.  The timer dials it again, because the name
+			 * may come to mean another controller. */
 			rpc_close(rpc);
 			p->rpc = NULL;
 			p->is_up = p->has_hello = false;

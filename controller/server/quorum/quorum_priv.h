@@ -38,7 +38,7 @@ struct peer {                            /* whom this controller dials */
 	struct rpc *rpc;                 /* NULL: between two attempts */
 	int tries;
 	struct timer retry;              /* while it is up: is it still there? */
-	bool is_up, has_hello, is_self, has_sent_large;
+	bool is_up, has_hello, has_sent_large;
 	struct hello hello;
 	int64_t heard_us;                /* for the choice of a way: repeated hellos do not count */
 	int64_t alive_us;                /* anything */
