@@ -51,6 +51,7 @@ def a_hung_observer_does_not_become_the_second_voter():
         for node in observers:
             c.weir("quorum", "remove-voter", str(node), "--yes")
         wait_for(lambda: [row["lag"] for row in c.json("quorum", "describe")["items"]] == [0, 0, 0], 30, "the observers to catch up")
+        expect("does not vote" in c.weir("cluster", "can-restart", str(observers[0])).stdout, "the verdict on an observer")
         c.pause(observers[0])
         expect_failure(run(c, f"quorum add-voter {observers[0]} --timeout 2"))
         expect_eq(run(c, "topics create after --timeout 20").returncode, 0, "a change afterwards")

@@ -107,6 +107,17 @@ def wait_for_output(*args):
 
 
 @test
+def a_node_with_both_roles_is_judged_in_both_before_a_restart():
+    with tempfile.TemporaryDirectory() as home:
+        broker, _ = write_node_file(home)
+        with run_server(home, "controller"), run_server(home, "broker"):
+            expect("YES" in wait_for_output("cluster", "can-restart", "1", "--broker-only", "-b", broker), "the broker alone")
+            done = subprocess.run([WEIR, "cluster", "can-restart", "1", "-b", broker], capture_output=True, text=True,
+                                  timeout=60 * PATIENCE, check=False)
+            expect(done.returncode == 6 and "0 of 1 voters" in done.stdout and "YES" not in done.stdout, str(done))
+
+
+@test
 def one_file_with_relative_paths_serves_both_roles():
     with tempfile.TemporaryDirectory() as home:
         broker, _ = write_node_file(home)

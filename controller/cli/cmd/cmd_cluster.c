@@ -462,7 +462,8 @@ const struct cmd cluster_commands[] = {
 	  "check whether a broker or controller can be stopped safely",
 	  "Exit code 0 if it can. Exit code 6 if partitions would go offline or reject acks=all\n"
 	  "writes (they are listed), or if the controller quorum would lose its majority.\n"
-	  "Exit code 3 if that is unknown, because controllers or other brokers do not report.",
+	  "Exit code 3 if that is unknown, because controllers or other brokers do not report.\n"
+	  "A broker and a controller with the same id count as one node.",
 	  "weir cluster can-restart 2",
 	  .json = "CanRestart{node:int role:str safe:bool result:str unknown:str? "
 		  "below_min_isr:int offline:int "
@@ -471,6 +472,7 @@ const struct cmd cluster_commands[] = {
 	  .complete = COMPLETE_BROKERS, .can_watch = true, .run = cmd_cluster_can_restart,
 	  .sight = VISIBILITY_ALL,
 	  .flags = { { "all", 0, NULL, "list every affected partition" },
+		     { "broker-only", 0, NULL, "the controller with the same id keeps running" },
 		     { "ignore-single", 0, NULL,
 		       "allow partitions with a single replica to go offline" } } },
 	{ "cluster restart", "", 0, 0, "restart or upgrade all nodes, one host at a time",

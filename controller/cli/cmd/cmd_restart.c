@@ -9,6 +9,7 @@
 #include "controller/cli/local/local_view.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/health.h"
+#include "controller/cli/model/node_list.h"
 #include "controller/cli/model/restart.h"
 
 #include <stdio.h>
@@ -17,11 +18,23 @@
 
 struct verdict {
 	int32_t node;
-	bool is_broker, is_safe;
+	bool is_broker, is_voter, is_safe; /* a node with both roles has one id */
 	const char *unknown; /* NULL, or why it is not known to be safe although no harm is seen */
 	int32_t below, offline, spared; /* spared: single replicas that --ignore-single lets pass */
-	int32_t voters, left;           /* left: that answer and are not the node */
+	int32_t voters, left;           /* left: in service, without the node */
+	int32_t missing;                /* another voter that is not in service; -1: none */
+	bool is_missing_up;             /* it only lags */
 };
+
+static bool keeps_partitions(const struct verdict *d)
+{
+	return d->below + d->offline == 0;
+}
+
+static bool keeps_quorum(const struct verdict *d)
+{
+	return !d->is_voter || d->left > d->voters / 2;
+}
 
 static bool is_spared(const struct cli *cli, const struct view_walk *w)
 {
@@ -43,7 +56,6 @@ static void judge_broker(struct cli *cli, const struct view *v, struct verdict *
 		else if (harm == HARM_OFFLINE)
 			out->offline++;
 	}
-	out->is_safe = out->below + out->offline == 0;
 }
 
 static bool is_voter(const struct view *v, int32_t node)
@@ -109,7 +121,7 @@ static void print_next(struct cli *cli, const struct view *v)
 
 static void print_broker(struct cli *cli, const struct view *v, const struct verdict *d)
 {
-	if (d->is_safe) {
+	if (keeps_partitions(d)) {
 		printf("YES  broker %d can be stopped: every partition keeps a leader and "
 		       "min.insync.replicas\n",
 		       d->node);
@@ -130,21 +142,11 @@ static void print_broker(struct cli *cli, const struct view *v, const struct ver
 	print_next(cli, v);
 }
 
-/* The voter whose return would help; -1: there are no others, or all are here. */
-static int32_t missing_voter(const struct view *v, int32_t node)
-{
-	for (size_t i = 0; i < v->controller->n_silent_voters; i++)
-		if (v->controller->silent_voters[i] != node)
-			return v->controller->silent_voters[i];
-	return -1;
-}
-
 static void print_controller(struct cli *cli, const struct view *v, const struct verdict *d)
 {
-	int32_t missing = missing_voter(v, d->node);
 	const char *remedy;
 
-	if (d->is_safe) {
+	if (keeps_quorum(d)) {
 		printf("YES  controller %d can be stopped: %d of %d voters are left\n", d->node,
 		       d->left, d->voters);
 		return;
@@ -153,14 +155,17 @@ static void print_controller(struct cli *cli, const struct view *v, const struct
 	       "metadata cannot change until it is back\n"
 	       "    (brokers keep serving; no elections, no topic changes)\n",
 	       text_colored(cli, OUT_RED, "NO"), d->node, d->left, d->voters);
-	remedy = missing >= 0 ? local_remedy(cli, v, missing) : NULL;
-	if (remedy)
+	remedy = d->missing >= 0 ? local_remedy(cli, v, d->missing) : NULL;
+	if (d->is_missing_up)
+		printf("    next: wait until controller %d has caught up: %s quorum describe\n",
+		       d->missing, cli->program);
+	else if (remedy)
 		printf("    next: %s\n", remedy);
 	else if (findings_get(v->controller->findings, CHECK_CONTROLLER_DISKS))
 		printf("    next: a controller's disk has stalled: %s cluster health\n",
 		       cli->program);
-	else if (missing >= 0)
-		printf("    next: start controller %d again: %s quorum describe\n", missing,
+	else if (d->missing >= 0)
+		printf("    next: start controller %d again: %s quorum describe\n", d->missing,
 		       cli->program);
 	else
 		printf("    next: add voters, so that the quorum tolerates a failure: %s quorum "
@@ -214,33 +219,85 @@ static void require_evidence(struct verdict *d, const char *gap)
 	}
 }
 
-static int judge(struct cli *cli, const struct view *v, struct verdict *d)
+static bool is_silent(const struct view *v, int32_t voter)
 {
-	struct health_facts facts = health_get_facts(cli, v);
+	for (size_t i = 0; i < v->controller->n_silent_voters; i++)
+		if (v->controller->silent_voters[i] == voter)
+			return true;
+	return false;
+}
 
-	d->is_broker = image_broker(v->image, d->node) != NULL;
-	if (d->is_broker) {
-		judge_broker(cli, v, d);
-		require_evidence(d, restart_find_doubt(cli, v, d->node));
-		return CLI_OK;
+static void count_voters(const struct view *v, const struct node_list *nodes, struct verdict *d)
+{
+	d->voters = (int32_t)v->controller->n_voters;
+	d->missing = -1;
+	for (int32_t i = 0; i < d->voters; i++) {
+		int32_t id = v->controller->voters[i];
+		const struct listed_node *voter = node_list_find(nodes, id, false);
+
+		if (id == d->node)
+			continue;
+		if (nodes->is_current ? node_list_is_serving(v, voter) : !is_silent(v, id)) {
+			d->left++;
+		} else if (d->missing < 0) {
+			d->missing = id;
+			d->is_missing_up = voter && voter->is_up;
+		}
 	}
-	if (!view_is_complete(v)) { /* a broker's metadata lacks the voters */
-		d->unknown = evidence_assess_controller(&cli->mem, &facts).gap;
-		return CLI_OK;
-	}
-	if (!is_voter(v, d->node))
+}
+
+/* A saved file has neither the voters' lag nor the observers. */
+static int judge_controller(struct cli *cli, const struct view *v, struct verdict *d)
+{
+	struct node_list nodes = { 0 };
+	int code = cli_flag(cli, "saved") ? CLI_OK : node_list_load(cli, v, &nodes);
+
+	if (code)
+		return code;
+	if (!d->is_voter && !node_list_find(&nodes, d->node, false))
 		return cli_fail(cli, CLI_MISSING,
 				"no node %d: it is neither a broker (weir brokers list) nor a "
 				"controller",
 				d->node);
-	d->voters = (int32_t)v->controller->n_voters;
-	d->left = d->voters - 1;
-	/* A voter that is silent and asked about is not missed twice. */
-	for (size_t i = 0; i < v->controller->n_silent_voters; i++)
-		d->left -= v->controller->silent_voters[i] != d->node;
-	d->is_safe = d->left > d->voters / 2;
-	require_evidence(d, evidence_assess_controller(&cli->mem, &facts).gap);
+	count_voters(v, &nodes, d);
 	return CLI_OK;
+}
+
+static int judge(struct cli *cli, const struct view *v, struct verdict *d)
+{
+	struct health_facts facts = health_get_facts(cli, v);
+	int code;
+
+	d->is_broker = image_broker(v->image, d->node) != NULL;
+	if (!d->is_broker && !view_is_complete(v)) { /* a broker's metadata lacks the voters */
+		d->unknown = evidence_assess_controller(&cli->mem, &facts).gap;
+		return CLI_OK;
+	}
+	d->is_voter = view_is_complete(v) && is_voter(v, d->node) &&
+		      !(d->is_broker && cli_switch(cli, "broker-only"));
+	if (d->is_broker)
+		judge_broker(cli, v, d);
+	if ((d->is_voter || !d->is_broker) && (code = judge_controller(cli, v, d)))
+		return code;
+	d->is_safe = keeps_partitions(d) && keeps_quorum(d);
+	if (d->is_broker)
+		require_evidence(d, restart_find_doubt(cli, v, d->node));
+	if (d->is_voter || !d->is_broker)
+		require_evidence(d, evidence_assess_controller(&cli->mem, &facts).gap);
+	return CLI_OK;
+}
+
+/* A refusal shows only its reasons. */
+static void print_verdict(struct cli *cli, const struct view *v, const struct verdict *d)
+{
+	if (d->is_broker && (d->is_safe || !keeps_partitions(d)))
+		print_broker(cli, v, d);
+	if (d->is_voter && (d->is_safe || !keeps_quorum(d)))
+		print_controller(cli, v, d);
+	if (d->is_broker && !keeps_quorum(d))
+		puts("    If the controller with this id keeps running, add --broker-only");
+	if (!d->is_broker && !d->is_voter)
+		printf("YES  controller %d can be stopped: it does not vote\n", d->node);
 }
 
 int cmd_cluster_can_restart(struct cli *cli)
@@ -262,10 +319,8 @@ int cmd_cluster_can_restart(struct cli *cli)
 		printf("%s  whether node %d can be stopped: %s\n    next: %s cluster health\n",
 		       text_colored(cli, OUT_YELLOW, "UNKNOWN"), d.node,
 		       text_of_user(cli, d.unknown), cli->program);
-	else if (d.is_broker)
-		print_broker(cli, &v, &d);
 	else
-		print_controller(cli, &v, &d);
+		print_verdict(cli, &v, &d);
 	code = d.is_safe        ? CLI_OK
 	       : cli->only_part ? CLI_DENIED
 	       : d.unknown      ? CLI_UNREACHABLE

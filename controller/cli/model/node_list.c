@@ -8,6 +8,8 @@
 
 #include <stdlib.h>
 
+#define LAG_MAX_MS 1000
+
 const Weir__HostRecord *node_list_find_host(const struct image *image, int32_t id, bool is_broker)
 {
 	HOSTS_FOR (h, image->hosts)
@@ -125,4 +127,15 @@ int node_list_load(struct cli *cli, const struct view *v, struct node_list *list
 	if (list->n > 0)
 		qsort(list->v, (size_t)list->n, sizeof(*list->v), compare_nodes);
 	return CLI_OK;
+}
+
+bool node_list_is_serving(const struct view *v, const struct listed_node *node)
+{
+	const Weir__QuorumMember *m;
+
+	if (!node || !node->is_up)
+		return false;
+	m = node->member;
+	return !m || m->log_end >= v->controller->committed ||
+	       m->last_fetch_ms - m->last_caught_up_ms <= LAG_MAX_MS;
 }

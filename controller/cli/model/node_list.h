@@ -30,3 +30,6 @@ must_check int node_list_load(struct cli *, const struct view *, struct node_lis
 const Weir__HostRecord *node_list_find_host(const struct image *, int32_t id, bool is_broker);
 const struct listed_node *node_list_find(const struct node_list *, int32_t id, bool is_broker);
 const char *node_list_format_version(const struct listed_node *);
+/* It is up, and a controller has also caught up, apart from the records that are on their way.
+ * False for NULL. */
+bool node_list_is_serving(const struct view *, const struct listed_node *);

@@ -11,7 +11,6 @@
 #include <stdio.h>
 
 #define ASK_MS 2000
-#define LAG_MAX_MS 1000
 #define NO_PROBLEM ((struct roll_problem){ CLI_OK, NULL })
 #define PROBLEM(r, code, ...)                                                                      \
 	((struct roll_problem){ code, arena_printf(&(r)->cli->mem, __VA_ARGS__).at })
@@ -24,18 +23,6 @@ static const struct listed_node *find_listed(const struct roll_view *v,
 					     const struct roll_node *node)
 {
 	return node_list_find(&v->nodes, node->id, node->is_broker);
-}
-
-/* A controller must also have caught up, apart from the records that are on their way. */
-static bool is_serving(const struct roll_view *v, const struct listed_node *node)
-{
-	const Weir__QuorumMember *m;
-
-	if (!node || !node->is_up)
-		return false;
-	m = node->member;
-	return !m || m->log_end >= v->view.controller->committed ||
-	       m->last_fetch_ms - m->last_caught_up_ms <= LAG_MAX_MS;
 }
 
 bool roll_is_node_down(const struct roll_view *v, const struct roll_node *node)
@@ -75,7 +62,7 @@ struct roll_problem roll_check_health(const struct roll *r, const struct roll_vi
 struct roll_problem roll_check_finished(const struct roll *r, const struct roll_view *v)
 {
 	for (const struct roll_node *node = r->nodes; node < r->nodes + r->n_nodes; node++)
-		if (node->phase > ROLL_RAN && !is_serving(v, find_listed(v, node)))
+		if (node->phase > ROLL_RAN && !node_list_is_serving(&v->view, find_listed(v, node)))
 			return PROBLEM(r, CLI_FAILED, "%s %d has restarted, but is not in service",
 				       roll_format_role(node), node->id);
 	return NO_PROBLEM;
@@ -123,12 +110,13 @@ struct roll_problem roll_check_safety(const struct roll *r, const struct roll_vi
 		return NO_PROBLEM;
 	for (int i = 0; i < v->nodes.n; i++) {
 		voters += v->nodes.v[i].role == LISTED_VOTER;
-		left += v->nodes.v[i].role == LISTED_VOTER && is_serving(v, &v->nodes.v[i]);
+		left += v->nodes.v[i].role == LISTED_VOTER &&
+			node_list_is_serving(&v->view, &v->nodes.v[i]);
 	}
 	for (int i = 0; i < r->n_nodes; i++) {
 		const struct listed_node *listed = find_listed(v, &r->nodes[i]);
 
-		left -= r->nodes[i].step == step && is_serving(v, listed) &&
+		left -= r->nodes[i].step == step && node_list_is_serving(&v->view, listed) &&
 			listed->role == LISTED_VOTER;
 	}
 	if (left <= voters / 2)
@@ -144,7 +132,7 @@ bool roll_is_in_sync(const struct roll_view *v)
 	struct view_walk w;
 
 	for (int i = 0; i < v->nodes.n; i++)
-		if (!is_serving(v, &v->nodes.v[i]))
+		if (!node_list_is_serving(&v->view, &v->nodes.v[i]))
 			return false;
 	view_walk_init(&w, &v->view, NULL, 0);
 	while (view_walk_partition(&w))
@@ -224,7 +212,7 @@ struct roll_problem roll_verify_step(struct roll *r, const struct roll_view *v, 
 		phases[i] = node->phase;
 		if (node->step != step || node->phase != ROLL_RAN)
 			continue;
-		if (!is_serving(v, listed))
+		if (!node_list_is_serving(&v->view, listed))
 			return PROBLEM(r, CLI_FAILED, "%s %d is not back in service",
 				       roll_format_role(node), node->id);
 		phases[i] = judge_process(r, v, node, listed);
