@@ -130,7 +130,8 @@ struct ctl_cmd {
 		const Weir__UnregisterBroker *unregister;
 		struct {
 			const Weir__AlterHosts *m;
-			bool is_replaced_up; /* the host to replace has a running node */
+			bool is_replaced_up;     /* the host to replace has a running node */
+			bool is_replaced_needed; /* the other voters are no majority */
 		} hosts;
 		const Weir__HoldBroker *hold;
 		const Weir__DrainBroker *drain;

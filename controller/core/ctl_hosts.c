@@ -243,6 +243,8 @@ static bool check_loss(struct ctl_result *r, const Weir__HostRecord *old)
 static bool check_replacement(struct ctl_result *r, const Weir__JoinHost *m,
 			      const Weir__HostRecord *old)
 {
+	const struct image_broker *broker = old ? image_broker(r->ctl->image, old->broker) : NULL;
+
 	if (!old) {
 		refuse(r, KERR_RESOURCE_NOT_FOUND, "there is no host %.253s; see `weir node list`",
 		       m->replaces);
@@ -256,17 +258,35 @@ static bool check_replacement(struct ctl_result *r, const Weir__JoinHost *m,
 		}
 	if (r->cmd->hosts.is_replaced_up)
 		refuse(r, KERR_POLICY_VIOLATION,
-		       "%s is running; join without --replace, then run `weir node leave` there",
+		       "%s is running; join without --replace, then run `weir node leave` there. "
+		       "If "
+		       "one of its nodes has failed for good, stop the other, and replace it",
 		       old->name);
+	else if (r->cmd->hosts.is_replaced_needed)
+		refuse(r, KERR_POLICY_VIOLATION,
+		       "without %s the controllers would have no majority; start the voters that "
+		       "are "
+		       "down first",
+		       old->name);
+	else if (broker && broker->is_held)
+		refuse(r, KERR_POLICY_VIOLATION,
+		       "an operator has fenced broker %d, so its replacement could not serve; make "
+		       "sure that %s is stopped, and run `weir brokers unfence %d`",
+		       old->broker, old->name, old->broker);
 	else if (old->broker >= 0 && m->host->broker < 0)
 		refuse(r, KERR_POLICY_VIOLATION,
 		       "%s has a broker, so its replacement needs one too", old->name);
 	return r->status.code == KERR_NONE && (m->accept_loss || check_loss(r, old));
 }
 
-static Weir__HostRecord *resume_join(struct ctl_result *r, const Weir__HostRecord *wanted,
+static Weir__HostRecord *resume_join(struct ctl_result *r, const Weir__JoinHost *m,
 				     const Weir__HostRecord *h)
 {
+	const Weir__HostRecord *wanted = m->host;
+	bool has_replaced = false;
+
+	HOSTS_FOR (old, r->ctl->image->hosts)
+		has_replaced |= m->replaces && host_was_replaced(old, m->replaces, h->broker);
 	if (h->has_left)
 		refuse(r, KERR_POLICY_VIOLATION,
 		       "this host was removed from the cluster; run `weir node reset` first");
@@ -278,6 +298,12 @@ static Weir__HostRecord *resume_join(struct ctl_result *r, const Weir__HostRecor
 		       "this host began to join with other names, ports or roles; repeat those, or "
 		       "run `weir node leave %s` on another host and `weir node reset` here",
 		       h->name);
+	else if (m->replaces && !has_replaced)
+		refuse(r, KERR_POLICY_VIOLATION,
+		       "this host began to join without replacing %.253s; finish without "
+		       "--replace, or "
+		       "run `weir node leave %s` on another host and `weir node reset` here",
+		       m->replaces, h->name);
 	return copy_host(r, h);
 }
 
@@ -310,6 +336,18 @@ static int32_t check_other_hosts(struct ctl_result *r, const Weir__JoinHost *m,
 	return r->status.code == KERR_NONE ? n_controllers : -1;
 }
 
+/* A `weir node leave` that did not finish has left the mark. */
+static void end_drain(struct ctl_result *r, const struct image_broker *b)
+{
+	Weir__BrokerChangeRecord *m;
+
+	if (!b || !b->is_drained)
+		return;
+	m = emit_broker_change(r, b, "its host was replaced");
+	m->has_drained = true;
+	m->drained = false;
+}
+
 /* A replacement takes over the broker's id, and with it the replicas.  Its controller gets a new
  * id, because the old one remains a voter until an agent removes it. */
 static Weir__HostRecord *join_host(struct ctl_result *r, const Weir__JoinHost *m)
@@ -323,7 +361,7 @@ static Weir__HostRecord *join_host(struct ctl_result *r, const Weir__JoinHost *m
 		return NULL;
 	HOSTS_FOR (h, im->hosts)
 		if (strcmp(h->key_id, host.key_id) == 0)
-			return resume_join(r, &host, h);
+			return resume_join(r, m, h);
 	if (m->replaces && !check_replacement(r, m, old))
 		return NULL;
 	n_controllers = check_other_hosts(r, m, old);
@@ -339,6 +377,8 @@ static Weir__HostRecord *join_host(struct ctl_result *r, const Weir__JoinHost *m
 		host.controller = choose_id(im, HOST_FIRST_CONTROLLER, host.broker);
 	if (old && !old->has_left)
 		emit_removal(r, old, m->token->id);
+	if (old)
+		end_drain(r, image_broker(im, old->broker));
 	return emit_new_host(r, &host);
 }
 

@@ -45,6 +45,20 @@ void host_status_describe(struct node *n, const Weir__DescribeHosts *m, Weir__Re
 	out->hosts = all;
 }
 
+/* A voter with a stalled disk counts as down, although it may still complete the majority. */
+static bool is_vote_needed(const struct node *n, int32_t controller)
+{
+	const struct image *im = n->ctl.image;
+	int32_t n_others = 0;
+	bool is_voter = false;
+
+	for (const struct image_voter *v = im->voters; v < im->voters + im->n_voters; v++) {
+		is_voter |= v->id == controller;
+		n_others += v->id != controller && quorum_hears_of(n->quorum, v->id);
+	}
+	return is_voter && n_others <= im->n_voters / 2;
+}
+
 void host_status_make_command(const struct node *n, const Weir__AlterHosts *m, struct ctl_cmd *cmd)
 {
 	const Weir__HostRecord *replaced = NULL;
@@ -55,6 +69,7 @@ void host_status_make_command(const struct node *n, const Weir__AlterHosts *m, s
 	cmd->is_check = m->validate_only;
 	cmd->hosts.m = m;
 	cmd->hosts.is_replaced_up = replaced && is_host_up(n, replaced);
+	cmd->hosts.is_replaced_needed = replaced && is_vote_needed(n, replaced->controller);
 }
 
 void host_status_check_trust(const struct node *n, struct arena *mem, Weir__NodeFindings *all)

@@ -79,6 +79,7 @@ def a_refused_or_killed_join_leaves_both_sides_usable():
         first.wait_for_output("node list", "joining", 2)
         first.wait_for_output("cluster check", "has not finished its join")
         create_orders(first, 1)
+        new.join(token, "--replace", first.name, code=6, says="began to join without replacing")
         new.join("--token-file", "-", feed=f"\ufeff{token}\r\n", says="broker-2.properties")
         new.start()
         first.wait_for_nodes(2, 1)
@@ -112,6 +113,11 @@ def a_removed_host_is_locked_out_and_its_vote_passes_on():
         second.wait_for_output(f"quorum describe --profile node -b {first.name}:{first.port + BROKERS}", r"leader 10[23] ")
         second.weir("node", "leave", first.name, "--yes", code=6, says="is running")
         third.node("leave", "--yes", code=6, says="no majority")
+        third.stop("controller")
+        second.wait_for_output("quorum status", "2 of 3 respond", 0)
+        second.node("reset", "--yes", code=6, says="member of a running cluster")
+        third.start()
+        second.wait_for_output("quorum status", "2 of 3 respond")
 
         forged = hosts.dir / "forged.pem"
         forged.write_bytes(issue_certificate(first, "ca", 90))
@@ -139,6 +145,23 @@ def a_removed_host_is_locked_out_and_its_vote_passes_on():
         second.wait_for_nodes(3, 3)
         expect_eq(replacement.weir("topics", "consume", "orders"), RECORDS, "the records")
         third.node("reset", "--yes", says="deleted this host's keys")
+
+
+@test
+def a_replacement_inherits_neither_a_fence_nor_a_drain():
+    with Hosts() as hosts:
+        first, token = hosts.start_first()
+        second = hosts.start_next(token)
+        first.wait_for_nodes(2, 1)
+        first.weir("brokers", "drain", 2)
+        first.wait_for_output("brokers list", "drained")
+        second.stop(kill=True)
+        first.wait_for_output("node list", f"{second.name} .* up", 0)
+        first.weir("brokers", "fence", 2)
+        hosts.add().join(token, "--replace", second.name, code=6, says="weir brokers unfence 2")
+        first.weir("brokers", "unfence", 2, "--timeout", 2, code=None)    # the broker does not return
+        hosts.start_next(token, "--replace", second.name)
+        first.wait_for_output("brokers list", "drained", 0)
 
 
 @test

@@ -96,6 +96,12 @@ bool host_is_valid_name(const char *name)
 	return true;
 }
 
+bool host_was_replaced(const Weir__HostRecord *h, const char *name, int32_t broker)
+{
+	return h->has_left && str_same(str_of(h->name), str_of(name)) &&
+	       (h->broker < 0 || h->broker == broker);
+}
+
 bool host_uses_port(const Weir__HostRecord *h, enum host_port port)
 {
 	return port == PORT_AGENT || (port == PORT_CONTROLLER ? h->controller : h->broker) >= 0;

@@ -26,6 +26,8 @@ int32_t hosts_count_generation(const struct meta_rows *);
 /* A DNS name in lower case or an IP address; safe in a properties file and a certificate. */
 bool host_is_valid_name(const char *);
 bool host_uses_port(const Weir__HostRecord *, enum host_port);
+/* It has this name and has left, and a host with this broker id can be its replacement. */
+bool host_was_replaced(const Weir__HostRecord *, const char *name, int32_t broker);
 
 must_check enum err join_tokens_apply(struct meta_rows **, const Weir__JoinTokenRecord *);
 const Weir__JoinTokenRecord *join_tokens_get(const struct meta_rows *, int32_t i);

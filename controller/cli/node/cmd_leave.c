@@ -347,22 +347,26 @@ int cmd_node_leave(struct cli *cli)
 
 /* ---- reset ----------------------------------------------------------------------------------- */
 
+/* Without an active controller, a standby's word counts: the quorum may need this host's vote. */
 static int check_not_member(const struct host *h)
 {
 	struct controllers c = { .host = h };
 	const Weir__Hosts *all = controllers_read_hosts(&c, 0);
-	const Weir__HostRecord *self =
-		all && c.is_from_active ? roster_find_key(all, h->record.key_id) : NULL;
+	const Weir__HostRecord *self = all && (c.is_from_active || !c.is_distrusted)
+					       ? roster_find_key(all, h->record.key_id)
+					       : NULL;
 
 	controllers_close(&c);
+	if (self && !self->has_left &&
+	    roster_list_addresses(&h->cli->mem, all, PORT_AGENT, self->number)[0])
+		return cli_fail(
+			h->cli, CLI_UNSAFE,
+			"this host is a member of a running cluster: use weir node leave%s, or "
+			"add --force to take the cluster apart",
+			c.is_from_active ? "" : " when a controller is active");
 	if (!c.is_from_active)
 		host_report_progress("warning: cannot check that this host has left: %s", c.why);
-	if (!self || self->has_left ||
-	    !roster_list_addresses(&h->cli->mem, all, PORT_AGENT, self->number)[0])
-		return CLI_OK;
-	return cli_fail(h->cli, CLI_UNSAFE,
-			"this host is a member of a running cluster: use weir node leave, or add "
-			"--force to take the cluster apart");
+	return CLI_OK;
 }
 
 int cmd_node_reset(struct cli *cli)

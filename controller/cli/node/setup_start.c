@@ -34,13 +34,9 @@ static const char *find_conflicting_flag(const struct host *h, const Weir__HostR
 
 static bool has_replaced(const struct host *h, const Weir__Hosts *all, const char *name)
 {
-	for (size_t i = 0; i < all->n_hosts; i++) {
-		const Weir__HostRecord *old = all->hosts[i];
-
-		if (old->has_left && str_same(str_of(old->name), str_of(name)) &&
-		    (old->broker < 0 || old->broker == h->record.broker))
+	for (size_t i = 0; i < all->n_hosts; i++)
+		if (host_was_replaced(all->hosts[i], name, h->record.broker))
 			return true;
-	}
 	return false;
 }
 
