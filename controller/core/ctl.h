@@ -176,7 +176,7 @@ struct ctl_result {
 	bool is_again;                           /* decided before; this is the answer of then */
 	void (*on_progress)(void *arg);          /* optional; must not affect the decision */
 	void *arg;
-	int32_t signature_bytes;                 /* that each signed record gains in the log */
+	int32_t requester_bytes;                 /* that a record gains by naming its requester */
 	/* private: the state with the records so far */
 	const struct ctl *ctl;
 	const struct ctl_cmd *cmd;
@@ -184,7 +184,7 @@ struct ctl_result {
 	int32_t n_applied;
 	int32_t n_placed;                        /* partitions, also of topics refused later */
 	int32_t n_measured;                      /* records that `bytes` counts */
-	int32_t n_signed;                        /* of those */
+	int32_t n_attributed;                    /* of those: they name their requester */
 	int64_t bytes;
 };
 
@@ -201,7 +201,7 @@ must_check enum err ctl_replay(struct ctl *, const Weir__MetadataRecord *);
  * may be cut anywhere: no state between two records is wrong. */
 bool ctl_is_whole(enum ctl_kind);
 /* Whether the log names the principal and host that requested such a record. */
-bool ctl_is_signed(const Weir__MetadataRecord *);
+bool ctl_names_requester(const Weir__MetadataRecord *);
 
 /* What a heartbeat asks for (KIP-631); code: why it was refused. */
 enum ctl_beat { CTL_BEAT_NOTHING, CTL_BEAT_FENCE, CTL_BEAT_UNFENCE, CTL_BEAT_BEGIN_SHUTDOWN };

@@ -66,8 +66,8 @@ struct election election_of(const struct ctl_result *r, const struct image *im,
 	};
 }
 
-static void elect_in(struct ctl_result *r, const struct image *im, const struct image_topic *t,
-		     int32_t partition, const char *reason, bool never_unclean)
+void elect_in(struct ctl_result *r, const struct image *im, const struct image_topic *t,
+	      int32_t partition, const char *reason, bool never_unclean)
 {
 	struct election e = election_of(r, im, t, partition);
 	struct elected x;
@@ -90,12 +90,6 @@ void elect_leaderless(struct ctl_result *r, const struct image *im, const struct
 			if (image_partition(t, p)->leader < 0)
 				elect_in(r, im, t, p, reason, false);
 	}
-}
-
-void elect_in_partition(struct ctl_result *r, const struct image *im, const struct image_topic *t,
-			int32_t partition, const char *reason)
-{
-	elect_in(r, im, t, partition, reason, false);
 }
 
 /* After min.insync.replicas changed, before any leader hears of it: an ISR that is large enough now

@@ -230,5 +230,5 @@ static void lose_one(struct ctl_result *r, int32_t broker, const Weir__LostRepli
 		return;
 	/* Nobody waits for that one any more: where the topic allows it, another may lead. */
 	im = view(r);
-	elect_in_partition(r, im, find_topic_by_id(im, &lost->topic_id), lost->partition, why);
+	elect_in(r, im, find_topic_by_id(im, &lost->topic_id), lost->partition, why, false);
 }

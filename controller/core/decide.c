@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 #define RECORD_OVERHEAD 64 /* a record's header in the log, and its timestamp */
-#define SIGNED_BYTES_MAX (2 * CTL_WHOLE_BYTES_MAX - (64 << 10)) /* a frame, less its envelope */
+#define BATCH_BYTES_MAX (2 * CTL_WHOLE_BYTES_MAX - (64 << 10)) /* a frame, less its envelope */
 
 void report_progress(const struct ctl_result *r)
 {
@@ -214,7 +214,7 @@ bool refuse_too_many(struct ctl_result *r, size_t n, size_t max, const char *thi
 	return n > max;
 }
 
-bool ctl_is_signed(const Weir__MetadataRecord *m)
+bool ctl_names_requester(const Weir__MetadataRecord *m)
 {
 	switch ((int)m->body_case) {
 	case WEIR__METADATA_RECORD__BODY_TOPIC:
@@ -243,10 +243,10 @@ bool refuse_too_large(struct ctl_result *r)
 		size_t n = weir__metadata_record__get_packed_size(r->records[r->n_measured]);
 
 		r->bytes += RECORD_OVERHEAD + (int64_t)n;
-		r->n_signed += ctl_is_signed(r->records[r->n_measured]);
+		r->n_attributed += ctl_names_requester(r->records[r->n_measured]);
 	}
 	if (r->bytes <= CTL_WHOLE_BYTES_MAX &&
-	    r->bytes + (int64_t)r->n_signed * r->signature_bytes <= SIGNED_BYTES_MAX)
+	    r->bytes + (int64_t)r->n_attributed * r->requester_bytes <= BATCH_BYTES_MAX)
 		return false;
 	r->n_records = r->n_unclean = 0;
 	r->reply.body_case = WEIR__RESPONSE__BODY__NOT_SET;

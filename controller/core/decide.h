@@ -66,8 +66,8 @@ struct election election_of(const struct ctl_result *, const struct image *,
 /* Leaders for the leaderless partitions of a topic; NULL: of every topic. */
 void elect_leaderless(struct ctl_result *, const struct image *, const struct image_topic *,
 		      const char *reason);
-void elect_in_partition(struct ctl_result *, const struct image *, const struct image_topic *,
-			int32_t partition, const char *reason);
+void elect_in(struct ctl_result *, const struct image *, const struct image_topic *,
+	      int32_t partition, const char *reason, bool never_unclean);
 /* As elect_leaderless, for those with an ELR, whose members depend on min.insync.replicas. */
 void refresh_elr(struct ctl_result *, const struct image *, const struct image_topic *,
 		 const char *reason);

@@ -22,7 +22,7 @@
 /* One command's records and reply; a request of the largest allowed size stays far below it. */
 #define REPLY_ARENA_MAX ((size_t)256 << 20)
 #define BATCH_BYTES (1 << 20)
-#define SIGNATURE_OVERHEAD 8 /* the tags and lengths of `by` and `by_host` */
+#define REQUESTER_OVERHEAD 8 /* the tags and lengths of `by` and `by_host` */
 
 static void settle(struct parked *);
 static void reply(struct parked *);
@@ -146,8 +146,8 @@ int32_t node_submit(struct node *n, const struct ctl_cmd *cmd, const struct aske
 	ctl_result_init(&p->result, &p->arena);
 	p->result.on_progress = on_decision_progress;
 	p->result.arg = n->quorum;
-	p->result.signature_bytes =
-		(int32_t)(by->who.principal.n + by->who.host.n) + SIGNATURE_OVERHEAD;
+	p->result.requester_bytes =
+		(int32_t)(by->who.principal.n + by->who.host.n) + REQUESTER_OVERHEAD;
 	links_await(n, &p->arena, cmd, &awaiting);
 	if (cmd->wall_ms && (n->ctl.image->remote_logs || cmd->kind == CTL_ALTER_TIER))
 		awaiting.cluster_ms = clocks_estimate_time(n);
@@ -208,9 +208,9 @@ static int32_t batch_of(Weir__MetadataRecord *const *v, int32_t count)
 }
 
 /* The text is the request's, which lives until the record is packed, and ends in a NUL. */
-static void sign(Weir__MetadataRecord *m, struct who by)
+static void name_requester(Weir__MetadataRecord *m, struct who by)
 {
-	if (!ctl_is_signed(m))
+	if (!ctl_names_requester(m))
 		return;
 	m->by = (char *)(uintptr_t)by.principal.at;
 	m->by_host = (char *)(uintptr_t)by.host.at;
@@ -230,7 +230,7 @@ void node_append(struct node *n, Weir__MetadataRecord *const *v, int32_t count, 
 
 		v[i]->has_time_ms = true;
 		v[i]->time_ms = now_ms;
-		sign(v[i], by);
+		name_requester(v[i], by);
 		node_log_record(n->ctl.image, v[i], by);
 		e = ctl_replay(&n->ctl, v[i]);
 		ASSERT(e == ERR_OK);

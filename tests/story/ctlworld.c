@@ -49,7 +49,7 @@ const Weir__Response *ctlworld_do(struct ctlworld *w, const struct ctl_cmd *cmd)
 	seeded.asker.number = w->number;
 	seeded.asker.answered_below = w->answered_below;
 	ctl_result_init(&r, &w->arena);
-	r.signature_bytes = w->signature_bytes;
+	r.requester_bytes = w->requester_bytes;
 	ctl_decide(&w->ctl, &seeded, &r);
 	for (int32_t i = 0; i < r.n_records; i++) {
 		struct image *before = image_clone(w->ctl.image);

@@ -21,7 +21,7 @@ struct ctlworld {
 	int64_t previous_epoch; /* that registrations come with; -1: records may be gone */
 	bool registers_old;     /* registrations are those of a broker without mirrors */
 	bool registers_store;   /* and of one with an object store */
-	int32_t signature_bytes;
+	int32_t requester_bytes;
 	Weir__Status status;    /* of the last command */
 	struct packed {
 		size_t n;

@@ -95,7 +95,7 @@ static void care(struct partition *p, void *arg)
 	if (s->care_forgets && discard_is_allowed(p, DISCARD_EXPIRED))
 		producers_expire(&p->producers, env_wall_ms(s->env),
 				 s->retention.v[RETENTION_PRODUCER_MS]);
-	look_after(p, s->care_retains || local_retention_is_urgent(p));
+	look_after(p, s->care_retains || local_retention_is_restoring(p));
 	if (p->state == PARTITION_OPEN)
 		scrubbing_care(p);
 }

@@ -71,7 +71,7 @@ static int64_t get_bound_of_copy(const struct partition *p)
 	return i64_max(plog_start(p->log), partition_is_leader(p) ? p->copy.source_start : 0);
 }
 
-static bool is_being_restored(const struct partition *p)
+bool local_retention_is_restoring(const struct partition *p)
 {
 	const struct image_topic *topic =
 		partition_get_remote(p) ? image_topic_by_id(p->shard->image, p->topic_id) : NULL;
@@ -87,14 +87,9 @@ int64_t local_retention_get_bound(const struct partition *p)
 	if (!remote)
 		return i64_min(committed, get_bound_of_copy(p));
 	/* A mirror compares the last batch with its source's, and so does a resumed restore. */
-	if (p->is_read_only || is_being_restored(p))
+	if (p->is_read_only || local_retention_is_restoring(p))
 		committed--;
 	return i64_max(p->replica.log_start, i64_min(committed, remote->end));
-}
-
-bool local_retention_is_urgent(const struct partition *p)
-{
-	return is_being_restored(p);
 }
 
 /* Judged by the metadata, because followers do not see the leader's errors. */

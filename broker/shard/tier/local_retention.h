@@ -10,7 +10,7 @@ int64_t local_retention_get_bound(const struct partition *);
 /* A mirror that is paused or cut off misses changes of the retention, so a copy keeps all that its
  * source has. */
 bool local_retention_waits_for_source(const struct partition *);
-/* A restore could fill the disk within log.retention.check.interval.ms. */
-bool local_retention_is_urgent(const struct partition *);
+/* A restore of a tiered topic could fill the disk within log.retention.check.interval.ms. */
+bool local_retention_is_restoring(const struct partition *);
 /* The limits that the log's size will follow: only retention.* while uploads fail. */
 struct retention_limits local_retention_forecast_limits(const struct partition *);

@@ -80,7 +80,7 @@ TEST(a_batch_fits_a_frame_with_the_name_of_its_requester)
 	struct ctlworld w;
 
 	one_broker(&w);
-	w.signature_bytes = 1 << 20;
+	w.requester_bytes = 1 << 20;
 	EXPECT_EQ(create(&w, 16, 1, NULL), -1);
 	EXPECT_EQ(w.status.code, KERR_POLICY_VIOLATION);
 	EXPECT_EQ(create(&w, 4, 100, NULL), KERR_NONE);
