@@ -113,6 +113,17 @@ static bool avoid_stalled_target(const struct balance_facts *f, const struct bal
 	return true;
 }
 
+/* The next plan then replaces this copy, but no other on the same broker. */
+static void note_stalled_copy(const struct balance_facts *f, const struct balance_task *t)
+{
+	struct balance_presence *target = balance_roster_find(f->roster, t->to);
+
+	if (target == NULL || !avoid_stalled_target(f, t))
+		return;
+	target->stalled_topic = t->topic_id;
+	target->stalled_partition = t->partition;
+}
+
 /* A restart must not cost a target its copy: it may be away for the settling time, and after a
  * controlled shutdown until it is lost. */
 static const char *find_cancel_reason(const struct supervision *s, const struct balance_task *t,
@@ -172,7 +183,7 @@ static enum task_fate supervise_replica(const struct supervision *s, struct bala
 	if (!expects_progress(s, t, p))
 		t->progress_ms = f->now_ms;
 	if (!balance_can_cancel(p)) {
-		(void)avoid_stalled_target(f, t); /* the next plan then replaces it */
+		note_stalled_copy(f, t);
 		return TASK_RUNS;
 	}
 	if (s->verdict->is_outage || (reason = find_cancel_reason(s, t, p)) == NULL)

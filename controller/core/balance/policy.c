@@ -117,12 +117,16 @@ static bool is_stalled_target(const struct balance_facts *f, const struct image_
 			      int32_t broker)
 {
 	const struct balance_presence *target;
+	const struct image_topic *t;
 
 	if (p->move_goal == 0 || !image_ids_has(&p->adding, broker) ||
 	    image_ids_has(&p->isr, broker) || balance_can_cancel(p))
 		return false;
 	target = balance_roster_find(f->roster, broker);
-	return target != NULL && f->now_ms < target->avoided_until_ms;
+	if (target == NULL || f->now_ms >= target->avoided_until_ms)
+		return false;
+	t = image_topic_by_id(f->image, target->stalled_topic);
+	return t != NULL && image_partition(t, target->stalled_partition) == p;
 }
 
 bool balance_is_replica_lost(const struct balance_facts *f, const struct image_partition *p,

@@ -14,6 +14,8 @@ struct balance_presence {
 	int64_t epoch;
 	int64_t since_ms;         /* when it came into or went out of service */
 	int64_t avoided_until_ms; /* a copy to it stalled, so it gets no other until then */
+	struct uuid stalled_topic; /* of a stalled copy that cannot be cancelled; zero: none */
+	int32_t stalled_partition;
 	int64_t report_age_ms;    /* set by the caller before balance_judge_cluster; -1: none */
 	bool is_active, is_held, is_drained;
 	bool is_shut_down; /* it left by a controlled shutdown, and has not returned */

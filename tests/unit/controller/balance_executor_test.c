@@ -521,6 +521,8 @@ TEST(a_stalled_copy_is_replaced_although_another_of_its_partition_is_in_sync)
 	copied = get_partition(&s, 0)->adding.v[0];
 	stalled = get_partition(&s, 0)->adding.v[1];
 	join_isr(&s, 0, copied);
+	/* As after the stall of another partition's copy, which says nothing of this one. */
+	balance_roster_find(&s.roster, stalled)->avoided_until_ms = s.facts.now_ms + 5 * MINUTE_MS;
 	for (int minute = 0; minute < 13; minute++) {
 		targets = image_targets(get_partition(&s, 0));
 		EXPECT(minute > 9 || image_ids_has(&targets, stalled));
