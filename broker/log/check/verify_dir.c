@@ -142,8 +142,11 @@ static bool was_retired(const struct whole *w, const char *name)
 		const char *other = w->names.v[i].name, *dot = strrchr(other, '.');
 		size_t n = dot ? (size_t)(dot - other) : 0;
 
-		if (n > LOGDIR_UNCUT_MAX ? strncmp(other, name, LOGDIR_UNCUT_MAX) == 0
-					 : n > 0 && strncmp(other, name, n) == 0 && name[n] == 0)
+		if (n > 0 && strncmp(other, name, n) == 0 &&
+		    (name[n] == 0 || strlen(other) == LOGDIR_NAME_MAX - 1))
+			return true;
+		if (n > LOGDIR_UNCUT_MAX && logdir_is_stray(other) &&
+		    other[LOGDIR_UNCUT_MAX] == '-' && strncmp(other, name, LOGDIR_UNCUT_MAX) == 0)
 			return true;
 	}
 	return false;
