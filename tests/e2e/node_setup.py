@@ -118,6 +118,7 @@ def a_removed_host_is_locked_out_and_its_vote_passes_on():
         second.node("reset", "--yes", code=6, says="member of a running cluster")
         third.start()
         second.wait_for_output("quorum status", "2 of 3 respond")
+        second.wait_for_output("node list", r"broker +up", 3)
 
         forged = hosts.dir / "forged.pem"
         forged.write_bytes(issue_certificate(first, "ca", 90))
