@@ -466,7 +466,7 @@ const struct cmd cluster_commands[] = {
 	  "A broker and a controller with the same id count as one node.",
 	  "weir cluster can-restart 2",
 	  .json = "CanRestart{node:int role:str safe:bool result:str unknown:str? "
-		  "below_min_isr:int offline:int "
+		  "loses_quorum:bool below_min_isr:int offline:int "
 		  "partitions:[{topic:str partition:int harm:str isr:[int] "
 		  "min_insync_replicas:int}]}",
 	  .complete = COMPLETE_BROKERS, .can_watch = true, .run = cmd_cluster_can_restart,

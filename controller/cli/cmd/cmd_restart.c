@@ -189,6 +189,7 @@ static void print_json(struct cli *cli, const struct view *v, const struct verdi
 					      : d->is_safe ? GRADE_OK
 							   : GRADE_CRITICAL)));
 	json_str(&j, "unknown", str_of(d->unknown));
+	json_bool(&j, "loses_quorum", !keeps_quorum(d));
 	json_i64(&j, "below_min_isr", d->below);
 	json_i64(&j, "offline", d->offline);
 	json_array(&j, "partitions");
