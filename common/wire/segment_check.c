@@ -13,6 +13,7 @@
 #include "common/base/endian.h"
 
 #define CHUNK_BYTES 16384
+#define MAGIC_AT 16
 #define CRC_FROM 21
 #define OFFSET_ENTRY 8
 #define TIME_ENTRY 12
@@ -20,7 +21,7 @@
 static void problem(struct segment_check *, enum segment_file, int64_t at, const char *what);
 static bool next_batch(struct segment_check *, struct batch *);
 static void check_end(struct segment_check *);
-static bool crc_holds(struct segment_check *, int64_t at, const struct batch *);
+static bool crc_holds(const struct segment_source *, int64_t at, const struct batch *);
 static void walk_begin(struct segment_check *, struct segment_walk *, enum segment_file);
 static void walk_next(struct segment_check *, struct segment_walk *);
 static void match_offset(struct segment_check *, const struct batch *, int64_t at);
@@ -107,7 +108,7 @@ static bool next_batch(struct segment_check *c, struct batch *b)
 		what = "its leader epoch is not the one recorded for that offset";
 	else if (batch_last_offset(b) - c->from->base_offset > INT32_MAX)
 		what = "the offset is too far from the segment's base";
-	else if (!crc_holds(c, at, b))
+	else if (!crc_holds(c->from, at, b))
 		what = "the CRC does not match";
 	if (what)
 		problem(c, SEGMENT_LOG, at, what);
@@ -116,7 +117,7 @@ static bool next_batch(struct segment_check *c, struct batch *b)
 
 /* Batches can be larger than any buffer we would take for a check, so the CRC is extended by
  * chunks. */
-static bool crc_holds(struct segment_check *c, int64_t at, const struct batch *b)
+static bool crc_holds(const struct segment_source *from, int64_t at, const struct batch *b)
 {
 	int64_t end = at + b->size;
 	uint8_t chunk[CHUNK_BYTES];
@@ -125,11 +126,33 @@ static bool crc_holds(struct segment_check *c, int64_t at, const struct batch *b
 	for (at += CRC_FROM; at < end; at += CHUNK_BYTES) {
 		size_t n = (size_t)i64_min(CHUNK_BYTES, end - at);
 
-		if (!c->from->read(c->from->arg, SEGMENT_LOG, at, chunk, n))
+		if (!from->read(from->arg, SEGMENT_LOG, at, chunk, n))
 			return false;
 		crc = crc32c(crc, chunk, n);
 	}
 	return crc == b->crc;
+}
+
+/* Chunks overlap, so that each header lies whole in one of them. */
+bool segment_may_hide_batch(const struct segment_source *from, int64_t at, int64_t next_offset)
+{
+	int64_t size = from->size[SEGMENT_LOG];
+	uint8_t chunk[CHUNK_BYTES];
+	struct batch b;
+
+	for (at++; size - at >= BATCH_HEADER_BYTES;) {
+		size_t n = (size_t)i64_min(CHUNK_BYTES, size - at);
+
+		if (!from->read(from->arg, SEGMENT_LOG, at, chunk, n))
+			return true;
+		for (size_t i = 0; i + BATCH_HEADER_BYTES <= n; i++, at++)
+			if (chunk[i + MAGIC_AT] == 2 &&
+			    batch_view(&b, chunk + i, BATCH_HEADER_BYTES) == BATCH_OK &&
+			    b.size <= size - at && b.base_offset >= next_offset &&
+			    crc_holds(from, at, &b))
+				return true;
+	}
+	return false;
 }
 
 /* Entries are sparse (index.interval.bytes), so most batches have none. */

@@ -52,3 +52,7 @@ void segment_check_begin(struct segment_check *, const struct segment_source *,
 			 struct segment_facts *);
 /* About so many bytes of the .log; false: that was all. */
 must_check bool segment_check_some(struct segment_check *, int64_t bytes);
+
+/* Whether a valid batch from next_offset on begins anywhere after the invalid one at `at`, or the
+ * bytes cannot be read.  A damaged length or a zeroed block otherwise looks like a torn tail. */
+bool segment_may_hide_batch(const struct segment_source *, int64_t at, int64_t next_offset);

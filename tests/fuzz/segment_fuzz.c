@@ -4,6 +4,7 @@
  * mended first (magic, offset and CRC where a length looks possible), so that what lies behind the
  * checks is reached.  Whatever is there: opening must end in a log that reads from start to end,
  * takes an append, and opens again, cleanly, as the same log. */
+#include "broker/log/check/verify.h"
 #include "broker/log/format/checkpoint.h"
 #include "broker/log/format/epoch_file.h"
 #include "broker/log/log.h"
@@ -131,6 +132,20 @@ static void small_files(struct fakefs *fs, const uint8_t *at, size_t n)
 	(void)!meta_properties_read(&fs->env, DIR_PATH, &meta);
 }
 
+static void ignore_fault(void *arg, const char *path, int64_t at, const char *what)
+{
+	(void)arg, (void)path, (void)at, (void)what;
+}
+
+/* As `weir log verify` does; before the opening, which repairs the files. */
+static void verify_files(struct fakefs *fs, bool was_closed)
+{
+	struct verify v = { .env = &fs->env, .fault = ignore_fault };
+
+	verify_log(&v, &(struct verify_log){ .dir = DIR_PATH, .was_closed = was_closed });
+	ASSERT(v.segments == 2);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *at, size_t n)
 {
 	struct plog_options o = { .dir = DIR_PATH };
@@ -165,6 +180,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t n)
 		   (int64_t)part / 2);
 	if (at[0] & 8)
 		fakefs_put(&fs, DIR_PATH "/00000000000000000005.log.swap", copy, (int64_t)part);
+	verify_files(&fs, o.clean);
 	open_twice(&fs, &o);
 	small_files(&fs, at, n);
 	mem_free(copy);

@@ -29,6 +29,7 @@ struct look {
 struct sealed { /* a segment */
 	struct look *look;
 	struct segment_source source;
+	struct segment_facts facts;
 	struct file *file[SEGMENT_FILES];
 	bool is_last, is_torn, is_told[SEGMENT_FILES];
 };
@@ -187,7 +188,9 @@ static bool ends_torn(struct sealed *s, int64_t at)
 		return false;
 	if (left < BATCH_HEADER_BYTES || !read_part(s, SEGMENT_LOG, at, head, sizeof(head)))
 		return left < BATCH_HEADER_BYTES;
-	return batch_view(&b, head, sizeof(head)) == BATCH_OK ? b.size > left : head[16] == 0;
+	if (batch_view(&b, head, sizeof(head)) == BATCH_OK ? b.size <= left : head[16] != 0)
+		return false;
+	return !segment_may_hide_batch(&s->source, at, s->facts.next_offset);
 }
 
 static void take_problem(void *arg, enum segment_file file, int64_t at, const char *what)
@@ -240,8 +243,7 @@ static enum err open_files(struct sealed *s)
 
 static void check_segment(struct look *k, int64_t base, int64_t end, bool is_last)
 {
-	struct sealed s = { .look = k, .is_last = is_last };
-	struct segment_facts facts = { .next_offset = base };
+	struct sealed s = { .look = k, .facts.next_offset = base, .is_last = is_last };
 
 	k->log->is_damaged = false;
 	s.source = (struct segment_source){ .arg = &s,
@@ -253,7 +255,7 @@ static void check_segment(struct look *k, int64_t base, int64_t end, bool is_las
 					    .read = read_part,
 					    .problem = take_problem };
 	if (open_files(&s) == ERR_OK)
-		segment_check(&s.source, &facts);
+		segment_check(&s.source, &s.facts);
 	else
 		take_problem(&s, SEGMENT_LOG, -1, "it cannot be read");
 	for (int i = 0; i < SEGMENT_FILES; i++)
@@ -261,9 +263,9 @@ static void check_segment(struct look *k, int64_t base, int64_t end, bool is_las
 	if (k->v->unfit && (s.is_told[SEGMENT_INDEX] || s.is_told[SEGMENT_TIMEINDEX] ||
 			    is_left_out(&s, SEGMENT_INDEX)))
 		k->v->unfit(k->v->arg, k->log->dir, base);
-	k->lacks_records |=
-		!k->log->is_damaged && facts.records < (is_last ? facts.next_offset : end) - base;
-	k->log->end = facts.next_offset;
+	k->lacks_records |= !k->log->is_damaged &&
+			    s.facts.records < (is_last ? s.facts.next_offset : end) - base;
+	k->log->end = s.facts.next_offset;
 	k->v->segments++;
 	k->v->bytes += i64_max(s.source.size[SEGMENT_LOG], 0);
 	k->v->torn += s.is_torn;

@@ -7,6 +7,7 @@
 
 #include "broker/log/compact/compact_read.h"
 #include "broker/log/check/verify.h"
+#include "common/wire/segment_check.h"
 
 #define WINDOW_BYTES (1 << 20)
 #define STATE_BYTES_MAX 65536
@@ -46,28 +47,22 @@ static bool ends_torn(const struct compact_reader *r)
 	return batch_view(&b, at, BATCH_HEADER_BYTES) == BATCH_OK && b.size > r->bytes - r->at;
 }
 
-/* A damaged length or a zeroed block looks like a torn end, so every later byte is tried. */
-static bool may_hide_batch(const struct compact_reader *damaged)
+static bool read_bytes(void *arg, enum segment_file which, int64_t at, void *to, size_t n)
 {
-	enum compact_read state = READ_MORE;
-	struct compact_reader r;
-	struct batch b;
+	struct file *file = arg;
+	size_t got;
 
-	compact_read_init(&r, WINDOW_BYTES);
-	r.file = damaged->file;
-	r.base = damaged->base;
-	r.bytes = damaged->bytes;
-	r.next_offset = damaged->next_offset;
-	r.at = r.window_at = damaged->at + 1;
-	while (r.bytes - r.at >= BATCH_HEADER_BYTES && state != READ_BATCH) {
-		state = compact_read_next(&r, &b);
-		if (state == READ_MORE && compact_read_fill(&r))
-			state = READ_BATCH;
-		r.at += state == READ_BAD;
-	}
-	r.file = NULL; /* the caller closes it */
-	compact_read_fini(&r);
-	return state == READ_BATCH;
+	(void)which;
+	return file->ops->read(file, to, n, at, &got) == ERR_OK && got == n;
+}
+
+static bool may_hide_batch(const struct compact_reader *r)
+{
+	struct segment_source from = { .arg = r->file,
+				       .size[SEGMENT_LOG] = r->bytes,
+				       .read = read_bytes };
+
+	return segment_may_hide_batch(&from, r->at, r->next_offset);
 }
 
 static const char *read_batches(struct kraft *k, struct compact_reader *r, enum part part)

@@ -151,6 +151,35 @@ TEST(an_interrupted_write_is_a_fault_unless_it_was_retired)
 	}
 }
 
+/* Also if the next header straddles two of the search's chunks of 16 KiB. */
+TEST(damage_before_a_valid_batch_is_no_interrupted_write)
+{
+	for (int i = 0; i < 200; i++) {
+		bool is_zeroed = i % 2;
+		const uint8_t *bytes;
+		struct told t;
+		struct kit k;
+		int64_t n;
+
+		kit_init(&k, 12);
+		k.o.config.segment_bytes = 1 << 20;
+		EXPECT_OK(kit_open(&k));
+		EXPECT_OK(kit_append_one(&k, 0, 1, 16230 + i / 2, 1));
+		EXPECT_OK(kit_append_one(&k, 1, 1, 10, 1));
+		kit_close(&k);
+		if (EXPECT(fakefs_get(&k.fs, KIT_DIR "/00000000000000000000.log", &bytes, &n))) {
+			if (is_zeroed)
+				memset((uint8_t *)(uintptr_t)bytes, 0, 512);
+			else
+				(void)spoil(&k, 0, ".log", 9); /* the length */
+		}
+		EXPECT_EQ(look(&k, &t).torn, 0);
+		EXPECT_EQ(t.n, 1);
+		EXPECT_EQ(t.at, 0);
+		kit_fini(&k);
+	}
+}
+
 TEST(a_log_that_ends_before_its_recovery_point_lacks_records)
 {
 	struct checkpoint_row row = { STR("t"), 0, 0 };
