@@ -479,20 +479,32 @@ static void report_behind(struct ctllink *l)
 		  F_Z("why", l->refusal));
 }
 
-void ctllink_refuse_history(struct ctllink *l, int64_t offset)
+static void explain_refusal(struct ctllink *l, int64_t offset)
 {
 	struct text t;
 
 	text_init(&t, l->refusal, sizeof(l->refusal));
-	text_printf(
-		&t,
-		"broker %d refuses the controller at %s:%d: its metadata (offset %lld) does not "
-		"continue what the broker has seen (offset %lld). If no controller with the "
-		"newer metadata can be started, keep the brokers running, stop all "
-		"controllers, and run with the metadata.log.dir of one: weir quorum recover DIR "
-		"%s",
-		l->broker->conf->node_id, l->addr.host, l->addr.port, (long long)offset,
-		(long long)l->seen.position.offset, l->image ? "--from-brokers" : "--accept-loss");
+	text_printf(&t, "broker %d refuses the controller at %s:%d: ", l->broker->conf->node_id,
+		    l->addr.host, l->addr.port);
+	if (seen_is_adopted(&l->seen)) {
+		text_printf(&t, "the broker's directories were adopted from Kafka, but the "
+				"controller's metadata was not. Stop all controllers, start one on "
+				"the directory that weir storage adopt --into creates, and add the "
+				"others with empty directories");
+		return;
+	}
+	text_printf(&t,
+		    "its metadata (offset %lld) does not continue what the broker has seen (offset "
+		    "%lld). If no controller with the newer metadata can be started, keep the "
+		    "brokers running, stop all controllers, and run with the metadata.log.dir of "
+		    "one: weir quorum recover DIR %s",
+		    (long long)offset, (long long)l->seen.position.offset,
+		    l->image ? "--from-brokers" : "--accept-loss");
+}
+
+void ctllink_refuse_history(struct ctllink *l, int64_t offset)
+{
+	explain_refusal(l, offset);
 	l->undecided_by = l->image ? i32_max(l->image->controller, 0) : 0;
 	l->ended = ERR_OK;
 	/* Where there are several, it may be a deposed leader: the others are tried first. */

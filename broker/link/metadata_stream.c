@@ -82,6 +82,10 @@ static void take_snapshot(struct ctllink *l, struct image *im)
 
 	if (verdict == HISTORY_UNPROVEN && l->image && is_implausible(l, im))
 		verdict = HISTORY_DIVERGED;
+	/* An adoption raises the epoch as a recovery does.  A new quorum may have Kafka's cluster
+	 * id too, and would turn every replica into a stray. */
+	if (seen_is_adopted(&l->seen) && im->controller_epoch < RECOVERY_EPOCHS)
+		verdict = HISTORY_OLDER;
 	if (history_is_refused(verdict)) {
 		ctllink_refuse_history(l, im->offset);
 		image_put(im);

@@ -40,6 +40,7 @@ void seen_open(struct seen *s, struct broker *b, void (*on_progress)(struct seen
 			log_warn("controller",
 				 "the saved metadata position is unreadable, ignoring it",
 				 F_Z("dir", dirs->v[i].path), F_Z("error", err_text(e)));
+		s->was_adopted |= !e && f.offset == 0;
 		if (e || f.cluster != hash_cluster(dirs->cluster_id) ||
 		    f.offset <= s->position.offset)
 			continue;
@@ -163,6 +164,11 @@ bool seen_is_saved(const struct seen *s)
 		is_any_awaited |= is_awaited(d);
 	}
 	return !is_any_awaited;
+}
+
+bool seen_is_adopted(const struct seen *s)
+{
+	return s->was_adopted && s->position.offset == 0;
 }
 
 /* The logs and checkpoints find out for themselves whether a disk has failed. */

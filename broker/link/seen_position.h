@@ -37,6 +37,7 @@ struct seen {
 	struct env *env;
 	struct history_position position;
 	bool is_exact; /* no replica on disk is unaccounted for at this position */
+	bool was_adopted; /* a directory had the mark of weir storage adopt at the start */
 	struct seen_state wanted;
 	struct seen_dir dirs[BROKER_DIRS_MAX];
 	void (*on_progress)(struct seen *);
@@ -50,5 +51,6 @@ void seen_save(struct seen *); /* after a change of position or is_exact */
 /* Neither waits for a directory that is offline or stalled, or whose write has failed. */
 bool seen_is_registered(const struct seen *); /* in every directory */
 bool seen_is_saved(const struct seen *);      /* in one: a start takes the highest position */
+bool seen_is_adopted(const struct seen *);    /* from Kafka, and no metadata has come since */
 void seen_stop(struct seen *);
 void seen_close(struct seen *); /* when no job runs any more; blocks */

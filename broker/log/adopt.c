@@ -41,14 +41,26 @@ enum err adopt_fit(struct env *env, const char *partition_dir, int64_t base)
 enum err adopt_dir(struct env *env, const char *dir)
 {
 	char from[SMALL_PATH_MAX], to[SMALL_PATH_MAX];
+	uint8_t position[POSITION_FILE_BYTES];
 	enum err e;
 
-	/* Left by an earlier use with Weir: its brokers would refuse the adopted metadata, and take
-	 * Kafka's checkpoints for a restored copy. */
-	if ((e = small_file_remove(env, dir, POSITION_FILE)) || (e = run_marker_remove(env, dir)))
+	/* Both files may be left by an earlier use with Weir: brokers would then refuse the adopted
+	 * metadata, and take Kafka's checkpoints for a restored copy. */
+	position_file_encode(&(struct position_file){ .broker_epoch = -1 }, position);
+	if ((e = small_file_write(env, dir, POSITION_FILE, position, sizeof(position))) ||
+	    (e = run_marker_remove(env, dir)))
 		return e;
 	snprintf(from, sizeof(from), "%s/" ADOPT_METADATA, dir);
 	snprintf(to, sizeof(to), "%s/" ADOPT_METADATA_ASIDE, dir);
 	e = env->files->rename(env, from, to);
 	return e && e != ERR_NOT_FOUND ? e : env->files->sync_dir(env, dir);
+}
+
+/* Kafka's tool for formatting may create the log's directory, but only a running node this file. */
+bool adopt_is_needed(struct env *env, const char *dir)
+{
+	char path[SMALL_PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/" ADOPT_METADATA "/quorum-state", dir);
+	return !uuid_is_zero(file_id(env, path));
 }

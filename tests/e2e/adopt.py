@@ -5,6 +5,7 @@ import base64
 import glob
 import json
 import os
+import pathlib
 import re
 import shutil
 import struct
@@ -112,6 +113,43 @@ def only_what_was_decided_comes_along():
         k.adopt(6, "in use", "--yes")
         c.weir("local", "down")
         k.adopt(6, "written after this metadata", "--yes")
+
+
+def read_files(path):
+    return {p: p.read_bytes() for p in pathlib.Path(path).rglob("*") if p.is_file()}
+
+
+@test
+def a_skipped_step_turns_no_replica_into_a_stray():
+    with Cluster(brokers=1) as c:
+        k = Left(c)
+        k.write(batches(k.t))
+        for own in glob.glob(k.dir + "/.weir_*"):
+            os.remove(own)
+        before = read_files(k.dir)
+        os.mkdir(k.into)    # a new quorum with Kafka's cluster id, as on a directory of Kafka's controller
+        with open(k.dir + "/meta.properties") as broker_file, open(k.into + "/meta.properties", "w") as f:
+            f.write(broker_file.read().replace("node.id=1", "node.id=101"))
+        c.weir("local", "up", check=False)
+        expect("weir storage adopt" in c.log_text(1), "a broker started on Kafka's directory")
+        c.weir("local", "down")
+        expect(read_files(k.dir) == before, "Kafka's directory was changed")
+
+        c.weir("storage", "adopt", k.dir, "--yes")
+        for _ in range(2):    # a refusal must leave the directory's mark in place
+            logged = len(c.log_text(1))
+            c.restart(101)
+            c.weir("local", "restart", "1", "--timeout", "1s", check=False)
+            wait_for(lambda at=logged: "adopt --into" in c.log_text(1)[at:], 30, "the broker to refuse the new quorum")
+            c.weir("local", "down")
+        expect_eq(glob.glob(k.dir + "/*-stray"), [], "strays")
+
+        shutil.rmtree(k.into)
+        k.adopt(0, "", "--yes")
+        c.weir("local", "up")
+        c.refresh()
+        send_ok(producer(c), "t", b"new")
+        expect_eq(values(c, "t"), [b"old", b"new"], "records")
 
 
 @test

@@ -8,7 +8,7 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from apps.kafka_server import KafkaServer
 from apps.story import Cluster, expect_eq, main, test, wait_for
-from kafka_adopt import CLUSTER_ID, CONSUMER_GROUP, adopt, conf, done, send
+from kafka_adopt import CLUSTER_ID, CONSUMER_GROUP, adopt, conf, done, expect_refusal, send
 from lib.cluster import NEVER_FENCED
 from lib.moved import committed, positions
 
@@ -33,6 +33,7 @@ def take_over(c, kafka):
     shutil.rmtree(broker)
     shutil.rmtree(controller)
     shutil.move(f"{kafka.dir}/data", broker)
+    expect_refusal(c)
     adopt(0, broker, "--into", f"{controller}/weir-controller", "--id", "101", "--yes")
     c.weir("local", "up")
     c.refresh()

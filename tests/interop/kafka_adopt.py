@@ -216,6 +216,12 @@ def adopt(code, *args):
     return got.stdout + got.stderr
 
 
+def expect_refusal(c):
+    got = subprocess.run([WEIR + "-broker", *glob.glob(c.brokers[1]["dir"] + "/*.properties")],
+                         capture_output=True, text=True, timeout=60)
+    expect(got.returncode and "weir storage adopt" in got.stderr, f"a broker on Kafka's directory: {got.stderr}")
+
+
 def take_over(c, home, n_internal):
     """The local cluster lends its files of options."""
     c.weir("local", "down")
@@ -224,6 +230,7 @@ def take_over(c, home, n_internal):
         shutil.rmtree(path)
         if n in c.brokers:
             shutil.move(f"{home}/{n}", path)
+    expect_refusal(c)
     dirs = [data[n] for n in c.brokers] + glob.glob(f"{home}/4")
     into, before = ["--into", data[101] + "/weir-controller", "--id", "101"], files(c.dir)
     expect("controllers" in adopt(6, dirs[0], *into, "--yes"), "one broker's word is taken for the newest")

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "broker/log/adopt.h"
 #include "broker/log/format/checkpoint.h"
 #include "broker/log/format/clean_marker.h"
 #include "broker/log/format/logdir.h"
@@ -56,13 +57,33 @@ static enum err adopt_empty_dirs(struct dirs *d)
 	return e;
 }
 
+/* A start would rename Kafka's partitions to -stray, or take the gaps of compaction for damage.
+ * Only one directory has the metadata log, so all are checked before any is changed. */
+static enum err refuse_kafka_dirs(struct env *env, const struct broker_conf *c, char *why,
+				  size_t cap)
+{
+	char path[SMALL_PATH_MAX];
+
+	for (int i = 0; i < c->n_dirs; i++) {
+		snprintf(path, sizeof(path), "%.*s", (int)c->dir[i].n, c->dir[i].at);
+		if (!adopt_is_needed(env, path))
+			continue;
+		snprintf(why, cap,
+			 "log.dirs: %s has Apache Kafka's data: migrate it first with weir storage "
+			 "adopt, or use empty directories",
+			 path);
+		return ERR_INVALID;
+	}
+	return ERR_OK;
+}
+
 /* A directory that cannot be written is offline, and the broker starts if it has another one.  One
  * that is locked, or belongs to another node or cluster, is refused. */
 enum err dirs_open(struct env *env, const struct broker_conf *c, struct dirs **out, char *why,
 		   size_t cap)
 {
 	struct dirs *d = mem_alloc(sizeof(*d));
-	enum err e = ERR_OK;
+	enum err e = refuse_kafka_dirs(env, c, why, cap);
 
 	d->env = env;
 	strmap_init(&d->found, prng_u64(&env->prng));
