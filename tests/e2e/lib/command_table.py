@@ -12,7 +12,7 @@ import shutil
 from telemetry import encode_metric, encode_payload, push, subscribe
 
 from .clients import producer
-from .cluster import PATIENCE, expect_eq, wait_for
+from .cluster import PATIENCE, Failed, expect_eq, wait_for
 from .members import consumer
 from .mirror import wait_caught_up
 from .msg import Line
@@ -381,12 +381,12 @@ def create_users(c):
 
 
 def provoke_slow_request(line):
-    """A broker holds each of these for 2 ms, so the last ones queue."""
-    for _ in range(10):
-        line.send("Metadata", 1, topics=[])
-    for _ in range(10):
-        line.receive("Metadata", 1)
-    return line.ask("WeirSlowRequests", 0, until_ms=2 ** 62)["matches"]
+    """Asks for ever more topics, until the request is slow on this machine."""
+    for size in (2 ** n for n in range(13, 20)):
+        if line.ask("WeirSlowRequests", 0, until_ms=2 ** 62)["matches"]:
+            return
+        line.ask("Metadata", 4, topics=[{"name": f"absent-{i}"} for i in range(size)], allow_auto_topic_creation=False)
+    raise Failed("no request was slow")
 
 
 def connect_clients(c):
@@ -394,7 +394,7 @@ def connect_clients(c):
     for broker in (1, 2):
         line = c.stack.enter_context(Line(c.brokers[broker]["address"], f"probe-{broker}"))
         expect_eq(push(line, subscribe(line), encode_payload(encode_metric(f"probe.gauge{broker}", 1.0))), 0, "the push's error")
-        wait_for(lambda line=line: provoke_slow_request(line), 30, "a slow request")
+        provoke_slow_request(line)
 
 
 def create_mirrors(c, source):
