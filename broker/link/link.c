@@ -395,6 +395,10 @@ static void registered(void *arg, enum err e, const ProtobufCMessage *m)
 		go_elsewhere(l, r->status);
 		return;
 	}
+	if (!e && r->status->code == KERR_INCONSISTENT_CLUSTER_ID && seen_is_adopted(&l->seen)) {
+		ctllink_refuse_history(l, 0); /* the controller's advice, a recovery, cannot work */
+		return;
+	}
 	if (e || r->status->code != KERR_NONE ||
 	    r->body_case != WEIR__RESPONSE__BODY_REGISTERED_BROKER ||
 	    !accept_cluster(l, r->registered_broker->cluster_id)) {
@@ -487,10 +491,10 @@ static void explain_refusal(struct ctllink *l, int64_t offset)
 	text_printf(&t, "broker %d refuses the controller at %s:%d: ", l->broker->conf->node_id,
 		    l->addr.host, l->addr.port);
 	if (seen_is_adopted(&l->seen)) {
-		text_printf(&t, "the broker's directories were adopted from Kafka, but the "
-				"controller's metadata was not. Stop all controllers, start one on "
-				"the directory that weir storage adopt --into creates, and add the "
-				"others with empty directories");
+		text_printf(&t, "it lacks the metadata of Kafka that the broker was adopted with. "
+				"If the address is right, stop all controllers, run weir storage "
+				"adopt --into, also naming this broker's directories, start one "
+				"controller on the result, and add the others empty");
 		return;
 	}
 	text_printf(&t,

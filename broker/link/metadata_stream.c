@@ -75,6 +75,16 @@ static bool is_implausible(const struct ctllink *l, const struct image *im)
 		im->controller_epoch < l->image->controller_epoch + RECOVERY_EPOCHS);
 }
 
+/* An adoption raises Kafka's epoch as a recovery does, and each run of Kafka has a new epoch.
+ * A new quorum, or one adopted before the last run, would turn replicas it lacks into strays. */
+static bool predates_adoption(const struct seen *seen, const struct image *im)
+{
+	const struct history *h = &im->history;
+	int64_t first_epoch = h->n_terms > 0 ? h->terms[0].epoch : im->controller_epoch;
+
+	return first_epoch <= seen->kafka_epoch + RECOVERY_EPOCHS;
+}
+
 /* A controller of this version has made the same check; an older one has not. */
 static void take_snapshot(struct ctllink *l, struct image *im)
 {
@@ -82,9 +92,7 @@ static void take_snapshot(struct ctllink *l, struct image *im)
 
 	if (verdict == HISTORY_UNPROVEN && l->image && is_implausible(l, im))
 		verdict = HISTORY_DIVERGED;
-	/* An adoption raises the epoch as a recovery does.  A new quorum may have Kafka's cluster
-	 * id too, and would turn every replica into a stray. */
-	if (seen_is_adopted(&l->seen) && im->controller_epoch < RECOVERY_EPOCHS)
+	if (seen_is_adopted(&l->seen) && predates_adoption(&l->seen, im))
 		verdict = HISTORY_OLDER;
 	if (history_is_refused(verdict)) {
 		ctllink_refuse_history(l, im->offset);

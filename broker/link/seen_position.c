@@ -40,7 +40,10 @@ void seen_open(struct seen *s, struct broker *b, void (*on_progress)(struct seen
 			log_warn("controller",
 				 "the saved metadata position is unreadable, ignoring it",
 				 F_Z("dir", dirs->v[i].path), F_Z("error", err_text(e)));
-		s->was_adopted |= !e && f.offset == 0;
+		if (!e && f.offset == 0) {
+			s->was_adopted = true;
+			s->kafka_epoch = i64_max(s->kafka_epoch, f.epoch);
+		}
 		if (e || f.cluster != hash_cluster(dirs->cluster_id) ||
 		    f.offset <= s->position.offset)
 			continue;

@@ -38,6 +38,7 @@ struct seen {
 	struct history_position position;
 	bool is_exact; /* no replica on disk is unaccounted for at this position */
 	bool was_adopted; /* a directory had the mark of weir storage adopt at the start */
+	int64_t kafka_epoch; /* the highest in those marks */
 	struct seen_state wanted;
 	struct seen_dir dirs[BROKER_DIRS_MAX];
 	void (*on_progress)(struct seen *);

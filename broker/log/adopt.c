@@ -38,7 +38,7 @@ enum err adopt_fit(struct env *env, const char *partition_dir, int64_t base)
 	return base < 0 ? holes_adopt(env, partition_dir) : index_anew(env, partition_dir, base);
 }
 
-enum err adopt_dir(struct env *env, const char *dir)
+enum err adopt_dir(struct env *env, const char *dir, int32_t epoch)
 {
 	char from[SMALL_PATH_MAX], to[SMALL_PATH_MAX];
 	uint8_t position[POSITION_FILE_BYTES];
@@ -46,7 +46,8 @@ enum err adopt_dir(struct env *env, const char *dir)
 
 	/* Both files may be left by an earlier use with Weir: brokers would then refuse the adopted
 	 * metadata, and take Kafka's checkpoints for a restored copy. */
-	position_file_encode(&(struct position_file){ .broker_epoch = -1 }, position);
+	position_file_encode(&(struct position_file){ .broker_epoch = -1, .epoch = epoch },
+			     position);
 	if ((e = small_file_write(env, dir, POSITION_FILE, position, sizeof(position))) ||
 	    (e = run_marker_remove(env, dir)))
 		return e;

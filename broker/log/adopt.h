@@ -9,7 +9,8 @@
 
 /* What `unfit` of struct verify has named. */
 must_check enum err adopt_fit(struct env *, const char *partition_dir, int64_t base);
-/* Renames Kafka's metadata log, if it is there, and marks the directory (position_file.h). */
-must_check enum err adopt_dir(struct env *, const char *dir);
+/* Renames Kafka's metadata log, if it is there, and marks the directory (position_file.h) with
+ * the last epoch in which that log has metadata. */
+must_check enum err adopt_dir(struct env *, const char *dir, int32_t epoch);
 /* Whether Kafka has run on the directory and left its metadata log there.  Changes nothing. */
 bool adopt_is_needed(struct env *, const char *dir);

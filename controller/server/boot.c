@@ -15,6 +15,28 @@ static enum err open_tls(struct controller_boot *, char *why, size_t cap);
 static void close_tls(const struct controller_boot *);
 static enum err adopt_cluster(void *boot, struct str cluster_id);
 
+static bool has_file(struct env *env, const char *dir, const char *name)
+{
+	char path[4096];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", dir, name);
+	return !uuid_is_zero(file_id(env, path));
+}
+
+/* A first start there would give an empty cluster Kafka's id, and brokers would join it. */
+static enum err refuse_kafka_dir(struct env *env, const char *dir, char *why, size_t cap)
+{
+	if (!has_file(env, dir, "__cluster_metadata-0/quorum-state") ||
+	    has_file(env, dir, "quorum-state"))
+		return ERR_OK;
+	(void)snprintf(
+		why, cap,
+		"%s has Apache Kafka's metadata: migrate it with weir storage adopt --into, or "
+		"use an empty directory",
+		dir);
+	return ERR_INVALID;
+}
+
 enum err controller_start(struct controller_boot *p, struct env *env, struct resolved *r,
 			  struct str cluster_id, char *why, size_t cap)
 {
@@ -25,7 +47,8 @@ enum err controller_start(struct controller_boot *p, struct env *env, struct res
 	p->env = env;
 	p->resolved = r;
 	p->cluster_id = cluster_id;
-	if ((e = meta_dir_open(env, r->dir, r->node.id, cluster_id, &p->dir, why, cap)) != ERR_OK)
+	if ((e = refuse_kafka_dir(env, r->dir, why, cap)) != ERR_OK ||
+	    (e = meta_dir_open(env, r->dir, r->node.id, cluster_id, &p->dir, why, cap)) != ERR_OK)
 		return e;
 	r->node.ctl.cluster_id = str_of(p->dir.cluster_id);
 	if (uuid_parse(str_of(p->dir.directory_id), &r->node.quorum.directory) != ERR_OK) {

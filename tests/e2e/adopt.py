@@ -17,6 +17,7 @@ from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.wire import array, compact, uvarint
 
 BEGIN, END, ABORT = 23, 24, 25
+CONTROL_BATCH = 0x20
 
 
 def record(kind, *fields, version=0):
@@ -51,12 +52,12 @@ def crc32c(data):
     return crc ^ 0xffffffff
 
 
-def batches(records, first=0):
+def batches(records, first=0, epoch=1, attributes=0):
     out = b""
     for offset, value in enumerate(records, first):
         one = b"\0\0\0\1" + uvarint(2 * len(value)) + value + b"\0"
-        body = struct.pack(">hiqqqhii", 0, 0, 1, 1, -1, -1, -1, 1) + uvarint(2 * len(one)) + one
-        out += struct.pack(">qiibI", offset, len(body) + 9, 1, 2, crc32c(body)) + body
+        body = struct.pack(">hiqqqhii", attributes, 0, 1, 1, -1, -1, -1, 1) + uvarint(2 * len(one)) + one
+        out += struct.pack(">qiibI", offset, len(body) + 9, epoch, 2, crc32c(body)) + body
     return out
 
 
@@ -119,6 +120,21 @@ def read_files(path):
     return {p: p.read_bytes() for p in pathlib.Path(path).rglob("*") if p.is_file()}
 
 
+def expect_refused_controller(c):
+    logged = len(c.log_text(1))
+    c.restart(101)
+    c.weir("local", "restart", "1", "--timeout", "1s", check=False)
+    wait_for(lambda: re.search("adopt --into.* the others empty", c.log_text(1)[logged:]), 30, "the broker to refuse the controller")
+    c.weir("local", "down")
+
+
+def expect_records(c):
+    c.weir("local", "up")
+    c.refresh()
+    send_ok(producer(c), "t", b"new")
+    expect_eq(values(c, "t"), [b"old", b"new"], "records")
+
+
 @test
 def a_skipped_step_turns_no_replica_into_a_stray():
     with Cluster(brokers=1) as c:
@@ -137,19 +153,75 @@ def a_skipped_step_turns_no_replica_into_a_stray():
 
         c.weir("storage", "adopt", k.dir, "--yes")
         for _ in range(2):    # a refusal must leave the directory's mark in place
-            logged = len(c.log_text(1))
-            c.restart(101)
-            c.weir("local", "restart", "1", "--timeout", "1s", check=False)
-            wait_for(lambda at=logged: "adopt --into" in c.log_text(1)[at:], 30, "the broker to refuse the new quorum")
-            c.weir("local", "down")
-        expect_eq(glob.glob(k.dir + "/*-stray"), [], "strays")
+            expect_refused_controller(c)
+        shutil.rmtree(k.into)    # a new quorum with its own cluster id
+        expect_refused_controller(c)
 
         shutil.rmtree(k.into)
         k.adopt(0, "", "--yes")
-        c.weir("local", "up")
-        c.refresh()
-        send_ok(producer(c), "t", b"new")
-        expect_eq(values(c, "t"), [b"old", b"new"], "records")
+        expect_records(c)
+
+
+@test
+def no_controller_starts_on_kafkas_metadata():
+    with Cluster(brokers=1) as c:
+        k = Left(c)
+        k.write(batches(k.t))
+        os.mkdir(k.into)
+        os.rename(k.dir + "/__cluster_metadata-0", k.into + "/__cluster_metadata-0")
+        before = read_files(k.into)
+        expect(c.weir("local", "restart", "101", check=False).returncode, "the controller started")
+        expect("weir storage adopt" in c.log_text(101), "the refusal names no way out")
+        expect(read_files(k.into) == before, "Kafka's directory was changed")
+
+
+@test
+def a_rollback_outdates_the_adopted_controller():
+    with Cluster(brokers=1) as c:
+        k = Left(c)
+        shutil.move(k.dir + "/t-0", c.dir + "/t-0")
+        first_run = batches(topic(b"first", b"f" * 16))
+        k.write(first_run)
+        k.adopt(0, "", "--yes", "--accept-loss")
+        shutil.move(c.dir + "/t-0", k.dir + "/t-0")    # Kafka creates it after the rollback
+        k.write(first_run + batches(k.t, first=2, epoch=2))
+        expect("two metadata logs" in c.weir("storage", "adopt", k.dir, "--yes", check=False).stderr, "one of two logs was chosen")
+        shutil.rmtree(k.dir + "/__cluster_metadata-0.adopted")
+        c.weir("storage", "adopt", k.dir, "--yes")
+        for _ in range(2):    # each start raises the controller's epoch
+            expect_refused_controller(c)
+        shutil.rmtree(k.into)
+        k.adopt(0, "", "--yes")
+        expect_records(c)
+
+
+@test
+def an_unfinished_election_does_not_outdate_the_adopted_controller():
+    with Cluster(brokers=1) as c:
+        k = Left(c)
+        k.write(batches(k.t))
+        k.adopt(0, "", "--yes")
+        shutil.rmtree(k.dir + "/__cluster_metadata-0.adopted")
+        k.write(batches(k.t) + batches([b"leader change"], first=len(k.t), epoch=2, attributes=CONTROL_BATCH))
+        c.weir("storage", "adopt", k.dir, "--yes")
+        expect_records(c)
+
+
+@test
+def an_adoption_that_would_leave_topics_empty_is_a_risk():
+    with Cluster(brokers=1) as c:
+        k = Left(c)
+        k.write(batches([broker()]))
+        k.adopt(6, "it has no topics", "--yes")
+        k.write(batches(k.t))
+        stray = f"{k.dir}/t-0.{'a' * 32}-stray"
+        shutil.copytree(k.dir + "/t-0", stray)
+        k.adopt(0, "will be adopted", "--dry-run")
+        shutil.rmtree(k.dir + "/t-0")
+        k.adopt(6, "rename it to t-0", "--yes")
+        os.rename(stray, k.dir + "/t-0")
+        k.adopt(0, "", "--yes")
+        expect_records(c)
 
 
 @test

@@ -2,7 +2,8 @@
  *
  *   0 u32 version   4 u32 CRC-32C of the rest   8 the numbers below, i64 each, big-endian
  *
- * Offset 0 marks a directory that was adopted from Kafka, until a broker gets its first metadata.
+ * Offset 0 marks a directory that was adopted from Kafka, until a broker gets its first metadata;
+ * the epoch is then the last one in which Kafka wrote metadata.
  * The file is overwritten in place, within one sector, so it needs no free space once it exists. */
 #pragma once
 #include "common/env/env.h"

@@ -110,7 +110,7 @@ static int open_dir(struct adoption *a, struct kafka_dir *d, const char *arg)
 	    verify_list(&a->verify, d->path, &d->names))
 		return cli_fail(cli, CLI_MISSING,
 				"%s has no readable meta.properties: name the directories of "
-				"Kafka's log.dirs and metadata.log.dir",
+				"Kafka's log.dirs and metadata.log.dir, and omit new, empty ones",
 				d->path);
 	if (strcmp(d->whose.cluster_id, a->dirs[0].whose.cluster_id) != 0)
 		return cli_fail(cli, CLI_FAILED, "%s belongs to cluster %s, and %s to %s", d->path,
@@ -119,6 +119,12 @@ static int open_dir(struct adoption *a, struct kafka_dir *d, const char *arg)
 		return cli_fail(
 			cli, CLI_UNSAFE,
 			"%s is in use, or named twice: stop all brokers and controllers first",
+			d->path);
+	if (verify_has(&d->names, ADOPT_METADATA) && verify_has(&d->names, ADOPT_METADATA_ASIDE))
+		return cli_fail(
+			cli, CLI_UNSAFE,
+			"%s has two metadata logs, because Kafka was started after an adoption: "
+			"move the new " ADOPT_METADATA " away, and keep " ADOPT_METADATA_ASIDE,
 			d->path);
 	log = verify_has(&d->names, ADOPT_METADATA) ? ADOPT_METADATA : ADOPT_METADATA_ASIDE;
 	d->has_metadata = verify_has(&d->names, log);
@@ -148,10 +154,12 @@ static int settle(struct adoption *a)
 	const char *why;
 
 	if (!a->from)
-		return cli_fail(a->cli, CLI_MISSING,
-				"no " ADOPT_METADATA
-				" with records was found: name Kafka's metadata.log.dir, too. "
-				"Migrate a ZooKeeper cluster to KRaft first");
+		return cli_fail(
+			a->cli, CLI_MISSING,
+			"no " ADOPT_METADATA
+			" with records was found: name Kafka's metadata.log.dir, too. "
+			"Migrate a ZooKeeper cluster to KRaft first. A directory that Kafka "
+			"has only formatted has nothing to adopt");
 	ASSERT(getrandom(secret, sizeof(secret), 0) == sizeof(secret));
 	if ((why = kraft_settle(&a->kraft, (struct str){ secret, sizeof(secret) })))
 		return cli_fail(a->cli, CLI_FAILED, "%s: %s", a->from, why);
@@ -219,6 +227,40 @@ static void look_at_partition(struct adoption *a, struct kafka_dir *d, const cha
 			    "replica will be deleted");
 }
 
+static bool is_of_topic(struct adoption *a, const char *dir, const char *name, struct uuid topic_id)
+{
+	struct uuid id;
+
+	return partition_meta_read(&a->env, below(a, dir, name), &id) == ERR_OK &&
+	       uuid_eq(id, topic_id);
+}
+
+/* Left by a broker that joined an empty cluster.  The adopted partition would start empty. */
+static void check_stray(struct adoption *a, const struct kafka_dir *d, const char *stray)
+{
+	const struct image_partition *p;
+	const struct image_topic *t;
+	struct str name, topic;
+	int32_t number;
+
+	if (!logdir_stray_parse(str_of(stray), &name) || !logdir_parse(name, &topic, &number))
+		return;
+	t = image_topic_named(a->kraft.image, topic);
+	p = t ? image_partition(t, number) : NULL;
+	if (!p || !image_ids_has(&p->replicas, d->whose.node_id) ||
+	    !is_of_topic(a, d->path, stray, t->id))
+		return;
+	for (const struct kafka_dir *other = a->dirs; other < a->dirs + a->cli->n_args; other++)
+		if (other->whose.node_id == d->whose.node_id &&
+		    is_of_topic(a, other->path, cli_z(a->cli, name), t->id))
+			return;
+	risk(a, below(a, d->path, stray),
+	     arena_printf(
+		     &a->cli->mem,
+		     "the broker's only copy of a current partition was set aside: rename it to %s",
+		     cli_z(a->cli, name)));
+}
+
 static void look_at_dir(struct adoption *a, struct kafka_dir *d)
 {
 	enum err e = verify_dir(&a->verify, d->path);
@@ -226,8 +268,14 @@ static void look_at_dir(struct adoption *a, struct kafka_dir *d)
 	if (e)
 		risk(a, d->path, str_of(err_text(e)));
 	for (int32_t i = 0; i < d->names.n; i++)
-		if (d->names.v[i].is_dir)
+		if (d->names.v[i].is_dir) {
 			look_at_partition(a, d, d->names.v[i].name);
+			check_stray(a, d, d->names.v[i].name);
+		}
+	if (d->has_replicas && a->kraft.image->n_topics == 0)
+		risk(a, a->from,
+		     STR("it has no topics, so every replica would be set aside: name the "
+			 "directories of other controllers"));
 }
 
 static bool is_dir_named(const struct adoption *a, struct uuid id)
@@ -351,7 +399,7 @@ static int carry_out(struct adoption *a)
 		if ((e = adopt_fit(&a->env, u->dir, u->base)))
 			return stop_at(a, u->dir, e);
 	for (int i = 0; i < a->cli->n_args; i++)
-		if ((e = adopt_dir(&a->env, a->dirs[i].path)))
+		if ((e = adopt_dir(&a->env, a->dirs[i].path, a->kraft.active_epoch)))
 			return stop_at(a, a->dirs[i].path, e);
 	if (!r->dir) {
 		if (out_is_for_people(a->cli))

@@ -16,6 +16,7 @@ struct kraft {
 	struct image_ids voters; /* none: the log does not say who they are */
 	int64_t end;             /* of the log, and the epoch there: set by who reads the files */
 	int32_t epoch;
+	int32_t active_epoch; /* the last one with metadata records, so a majority has reached it */
 	int64_t last_ms;
 	struct strmap acls; /* Kafka's id -> Weir__AclRecord */
 	struct strmap left; /* what does not come along as it is -> why */

@@ -32,6 +32,8 @@ static const char *take_batch(struct kraft *k, const struct batch *b, enum part 
 		return "earlier records are missing from both the segments and the snapshot";
 	k->end = i64_max(from, batch_last_offset(b) + 1);
 	k->epoch = i32_max(k->epoch, b->leader_epoch);
+	if (!(b->attributes & BATCH_CONTROL))
+		k->active_epoch = i32_max(k->active_epoch, b->leader_epoch);
 	return kraft_batch(k, b, from);
 }
 
@@ -112,6 +114,7 @@ static const char *read_snapshot(struct reading *in, const struct verify_names *
 		    parse_i32((struct str){ suffix - EPOCH_DIGITS, EPOCH_DIGITS }, &in->k->epoch) ||
 		    in->k->end < 0 || in->k->end > INT64_MAX / 2)
 			return "the name of its newest snapshot is not an offset and an epoch";
+		in->k->active_epoch = in->k->epoch;
 		/* The one that formatting leaves is written into the log again. */
 		return in->k->end > 0 ? read_file(in, name, 0, PART_SNAPSHOT) : NULL;
 	}
