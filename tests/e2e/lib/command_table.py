@@ -383,9 +383,9 @@ def create_users(c):
 def provoke_slow_request(line):
     """Asks for ever more topics, until the request is slow on this machine."""
     for size in (2 ** n for n in range(13, 20)):
+        line.ask("Metadata", 4, topics=[{"name": f"absent-{i}"} for i in range(size)], allow_auto_topic_creation=False)
         if line.ask("WeirSlowRequests", 0, until_ms=2 ** 62)["matches"]:
             return
-        line.ask("Metadata", 4, topics=[{"name": f"absent-{i}"} for i in range(size)], allow_auto_topic_creation=False)
     raise Failed("no request was slow")
 
 
