@@ -5,7 +5,6 @@
 
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/base/shard.h"
-#include "common/base/crc32c.h"
 #include "common/base/log.h"
 
 #define SYNC_AFTER_MS 200
@@ -13,11 +12,6 @@
 
 static void on_timer(void *arg);
 static void start_write(struct seen_dir *);
-
-static int64_t hash_cluster(const char *cluster_id)
-{
-	return crc32c(0, cluster_id, strlen(cluster_id));
-}
 
 /* The highest position counts: some directory may be new, or restored from a copy. */
 void seen_open(struct seen *s, struct broker *b, void (*on_progress)(struct seen *))
@@ -40,12 +34,13 @@ void seen_open(struct seen *s, struct broker *b, void (*on_progress)(struct seen
 			log_warn("controller",
 				 "the saved metadata position is unreadable, ignoring it",
 				 F_Z("dir", dirs->v[i].path), F_Z("error", err_text(e)));
-		if (!e && f.offset == 0) {
+		if (e || f.cluster != position_file_hash_cluster(dirs->cluster_id))
+			continue;
+		if (f.offset == 0) {
 			s->was_adopted = true;
 			s->kafka_epoch = i64_max(s->kafka_epoch, f.epoch);
 		}
-		if (e || f.cluster != hash_cluster(dirs->cluster_id) ||
-		    f.offset <= s->position.offset)
+		if (f.offset <= s->position.offset)
 			continue;
 		s->position = (struct history_position){ f.offset, f.epoch, f.term_id,
 							 f.highest_epoch, f.next_producer_id };
@@ -134,7 +129,7 @@ void seen_save(struct seen *s)
 {
 	const struct history_position *p = &s->position;
 
-	s->wanted.file = (struct position_file){ hash_cluster(s->broker->cluster_id),
+	s->wanted.file = (struct position_file){ position_file_hash_cluster(s->broker->cluster_id),
 						 s->is_exact ? s->wanted.broker_epoch : -1,
 						 p->offset,
 						 p->epoch,

@@ -38,16 +38,18 @@ enum err adopt_fit(struct env *env, const char *partition_dir, int64_t base)
 	return base < 0 ? holes_adopt(env, partition_dir) : index_anew(env, partition_dir, base);
 }
 
-enum err adopt_dir(struct env *env, const char *dir, int32_t epoch)
+enum err adopt_dir(struct env *env, const char *dir, const char *cluster_id, int32_t epoch)
 {
+	const struct position_file mark = { .cluster = position_file_hash_cluster(cluster_id),
+					    .broker_epoch = -1,
+					    .epoch = epoch };
 	char from[SMALL_PATH_MAX], to[SMALL_PATH_MAX];
 	uint8_t position[POSITION_FILE_BYTES];
 	enum err e;
 
 	/* Both files may be left by an earlier use with Weir: brokers would then refuse the adopted
 	 * metadata, and take Kafka's checkpoints for a restored copy. */
-	position_file_encode(&(struct position_file){ .broker_epoch = -1, .epoch = epoch },
-			     position);
+	position_file_encode(&mark, position);
 	if ((e = small_file_write(env, dir, POSITION_FILE, position, sizeof(position))) ||
 	    (e = run_marker_remove(env, dir)))
 		return e;

@@ -11,6 +11,6 @@
 must_check enum err adopt_fit(struct env *, const char *partition_dir, int64_t base);
 /* Renames Kafka's metadata log, if it is there, and marks the directory (position_file.h) with
  * the last epoch in which that log has metadata. */
-must_check enum err adopt_dir(struct env *, const char *dir, int32_t epoch);
+must_check enum err adopt_dir(struct env *, const char *dir, const char *cluster_id, int32_t epoch);
 /* Whether Kafka has run on the directory and left its metadata log there.  Changes nothing. */
 bool adopt_is_needed(struct env *, const char *dir);

@@ -163,6 +163,20 @@ def a_skipped_step_turns_no_replica_into_a_stray():
 
 
 @test
+def an_emptied_directory_joins_a_new_cluster():
+    with Cluster(brokers=1) as c:
+        k = Left(c)
+        k.write(batches(k.t))
+        c.weir("storage", "adopt", k.dir, "--yes")
+        for path in glob.glob(k.dir + "/*"):    # as in a shell, hidden files stay
+            (shutil.rmtree if os.path.isdir(path) else os.remove)(path)
+        c.weir("local", "up")
+        c.refresh()
+        c.create("fresh", partitions=1, rf=1)
+        send_ok(producer(c), "fresh", b"new")
+
+
+@test
 def no_controller_starts_on_kafkas_metadata():
     with Cluster(brokers=1) as c:
         k = Left(c)

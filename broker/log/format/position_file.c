@@ -10,6 +10,11 @@
 #define VERSION 1
 #define HEAD_BYTES 8
 
+int64_t position_file_hash_cluster(const char *cluster_id)
+{
+	return crc32c(0, cluster_id, strlen(cluster_id));
+}
+
 void position_file_encode(const struct position_file *p, uint8_t out[POSITION_FILE_BYTES])
 {
 	const int64_t v[] = { p->cluster, p->broker_epoch,  p->offset,          p->epoch,

@@ -17,6 +17,7 @@ struct position_file {
 	int64_t offset, epoch, term_id, highest_epoch, next_producer_id; /* common/meta/history.h */
 };
 
+int64_t position_file_hash_cluster(const char *cluster_id);
 void position_file_encode(const struct position_file *, uint8_t out[POSITION_FILE_BYTES]);
 must_check bool position_file_decode(const uint8_t *at, size_t n, struct position_file *);
 /* ERR_NOT_FOUND also for an empty file; ERR_CORRUPT.  Blocks. */

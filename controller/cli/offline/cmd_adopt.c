@@ -399,7 +399,8 @@ static int carry_out(struct adoption *a)
 		if ((e = adopt_fit(&a->env, u->dir, u->base)))
 			return stop_at(a, u->dir, e);
 	for (int i = 0; i < a->cli->n_args; i++)
-		if ((e = adopt_dir(&a->env, a->dirs[i].path, a->kraft.active_epoch)))
+		if ((e = adopt_dir(&a->env, a->dirs[i].path, a->dirs[i].whose.cluster_id,
+				   a->kraft.active_epoch)))
 			return stop_at(a, a->dirs[i].path, e);
 	if (!r->dir) {
 		if (out_is_for_people(a->cli))

@@ -395,7 +395,7 @@ TEST(adoption_removes_the_run_marker_of_an_earlier_use)
 
 	fakefs_init(&fs, 1);
 	EXPECT_OK(run_marker_write(&fs.env, DIR_PATH, 17));
-	EXPECT_OK(adopt_dir(&fs.env, DIR_PATH, 1));
+	EXPECT_OK(adopt_dir(&fs.env, DIR_PATH, "cluster", 1));
 	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
 	EXPECT(!run.was_running && !run.is_copy);
 	fakefs_fini(&fs);
