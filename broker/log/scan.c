@@ -60,24 +60,35 @@ static enum err reindex_before(struct scan *sc, int32_t i, bool *whole)
 	return e;
 }
 
-/* The position of the first batch that reaches the recovery point.  Header hops only. */
+/* The scan begins at the batch that reaches the recovery point.  Only headers are read up to there,
+ * so where one does not follow from the last, either may be damaged: it then begins at the last. */
 static enum err find_start(struct scan *sc, struct segment *s, int64_t *at)
 {
+	int64_t expected = s->base;
+	enum log_walk_state state;
 	struct log_walk hop;
 	enum err e;
 
 	*at = 0;
 	if (s->base >= sc->from || s->bytes == 0)
 		return ERR_OK;
-	e = segment_seek(&sc->l->home, s, sc->from, &hop);
-	*at = hop.at;
-	if (e == ERR_OK)
-		sc->next_offset = i64_max(s->base, hop.batch.base_offset);
-	else if (e == ERR_NOT_FOUND || e == ERR_CORRUPT)
-		sc->next_offset = hop.next_offset;
-	else
+	if ((e = segment_walk_towards(&sc->l->home, s, sc->from, &hop)) != ERR_OK)
 		return e;
-	return ERR_OK;
+	for (int64_t first = hop.at; (state = log_walk_next(&hop)) == LOG_WALK_BATCH;) {
+		bool is_indexed = hop.at == first && first > 0;
+
+		if (hop.batch.base_offset != expected && !is_indexed && !plog_has_holes(sc->l))
+			return ERR_OK;
+		*at = hop.at;
+		sc->next_offset = hop.batch.base_offset;
+		if ((expected = hop.next_offset) > sc->from)
+			return ERR_OK;
+	}
+	if (state == LOG_WALK_END && expected == sc->from) {
+		*at = hop.at;
+		sc->next_offset = expected;
+	}
+	return state == LOG_WALK_FAILED ? hop.err : ERR_OK;
 }
 
 /* Up to `at`, from the last time entry on: entries wait in memory, and a crash may have left the

@@ -18,8 +18,6 @@ static bool add_entry(const struct segment_home *, struct segment *, struct segm
 static void add_time(const struct segment_home *, struct segment *, struct segment_writer *);
 static enum err finish_index(const struct segment_home *, struct segment *, enum index_kind);
 static void forget_index(struct index *);
-static enum err start_of(const struct segment_home *, struct segment *, int64_t offset,
-			 struct index_entry *);
 
 void segment_path(char out[SEGMENT_PATH_MAX], const struct segment_home *home, int64_t base,
 		  const char *suffix)
@@ -387,19 +385,52 @@ enum err segment_replace_indexes(const struct segment_home *home, struct segment
 	return e;
 }
 
+/* An entry must name the last offset of the batch it points
+ * to; one that does not (or an index that cannot be read) sends the walk to the start. */
+static enum err find_walk_start(const struct segment_home *home, struct segment *s, int64_t offset,
+				struct index_entry *from)
+{
+	struct index_entry entry;
+	int32_t at;
+	enum err e;
+
+	e = segment_search_index(home, s, INDEX_OFFSET, INDEX_BY_OFFSET, offset, &entry, &at);
+	if (e != ERR_OK || at < 0)
+		return e == ERR_CORRUPT ? ERR_OK : e;
+	if ((e = segment_check_entry(home, s, &entry)) == ERR_OK)
+		*from = entry;
+	if (e != ERR_CORRUPT)
+		return e;
+	if (home->is_snapshot)
+		return ERR_OK; /* the segment may have been truncated meanwhile */
+	log_warn("log", "an index entry is invalid: reading from the start of the segment",
+		 F_Z("dir", home->dir), F_I64("segment", s->base), F_I64("offset", entry.offset));
+	return ERR_OK;
+}
+
+enum err segment_walk_towards(const struct segment_home *home, struct segment *s, int64_t offset,
+			      struct log_walk *hop)
+{
+	struct index_entry from = { s->base, 0 };
+	enum err e;
+
+	if ((e = segment_open(home, s)) != ERR_OK ||
+	    (e = find_walk_start(home, s, offset, &from)) != ERR_OK)
+		return e;
+	segment_walk_from(home, s, from.value, hop);
+	return ERR_OK;
+}
+
 /* From the index to the header, then from header to header: at most
  * index.interval.bytes of them. */
 enum err segment_seek(const struct segment_home *home, struct segment *s, int64_t offset,
 		      struct log_walk *hop)
 {
-	struct index_entry from = { s->base, 0 };
 	enum log_walk_state state;
-	enum err e;
+	enum err e = segment_walk_towards(home, s, offset, hop);
 
-	if ((e = segment_open(home, s)) != ERR_OK ||
-	    (e = start_of(home, s, offset, &from)) != ERR_OK)
+	if (e != ERR_OK)
 		return e;
-	segment_walk_from(home, s, from.value, hop);
 	while ((state = log_walk_next(hop)) == LOG_WALK_BATCH)
 		if (batch_last_offset(&hop->batch) >= offset)
 			return ERR_OK;
@@ -553,29 +584,6 @@ enum err segment_drop_broken(const struct segment_home *home, struct segment *s)
 		if (s->index[kind].broken && !s->index[kind].file)
 			e = segment_unlink_file(home, s->base, index_suffix((enum index_kind)kind));
 	return e;
-}
-
-/* Where to begin the hop to `offset`.  An entry must name the last offset of the batch it points
- * to; one that does not (or an index that cannot be read) sends the hop to the start. */
-static enum err start_of(const struct segment_home *home, struct segment *s, int64_t offset,
-			 struct index_entry *from)
-{
-	struct index_entry entry;
-	int32_t at;
-	enum err e;
-
-	e = segment_search_index(home, s, INDEX_OFFSET, INDEX_BY_OFFSET, offset, &entry, &at);
-	if (e != ERR_OK || at < 0)
-		return e == ERR_CORRUPT ? ERR_OK : e;
-	if ((e = segment_check_entry(home, s, &entry)) == ERR_OK)
-		*from = entry;
-	if (e != ERR_CORRUPT)
-		return e;
-	if (home->is_snapshot)
-		return ERR_OK; /* the segment may have been truncated meanwhile */
-	log_warn("log", "an index entry is invalid: reading from the start of the segment",
-		 F_Z("dir", home->dir), F_I64("segment", s->base), F_I64("offset", entry.offset));
-	return ERR_OK;
 }
 
 enum err segment_unlink_file(const struct segment_home *home, int64_t base, const char *suffix)

@@ -100,6 +100,9 @@ must_check enum err segment_finish(const struct segment_home *, struct segment *
  * first header that does not fit: *end and *end_offset say where. */
 must_check enum err segment_reindex(const struct segment_home *, struct segment *, int64_t until,
 				    struct segment_writer *, int64_t *end, int64_t *end_offset);
+/* Begins a walk at the last indexed batch that ends at or before `offset`, or else at byte 0. */
+must_check enum err segment_walk_towards(const struct segment_home *, struct segment *,
+					 int64_t offset, struct log_walk *);
 /* Hops to the first batch whose last offset is >= offset; ERR_NOT_FOUND past the last. */
 must_check enum err segment_seek(const struct segment_home *, struct segment *, int64_t offset,
 				 struct log_walk *);

@@ -138,6 +138,42 @@ TEST(a_flipped_byte_in_the_middle_is_corruption_and_nothing_is_thrown_away)
 	kit_fini(&whole);
 }
 
+/* Damage that leaves the headers consistent is the scrubber's to find. */
+TEST(a_damaged_header_near_the_recovery_point_never_decides_where_the_log_ends)
+{
+	const uint8_t *at;
+	struct kit whole;
+	int64_t n;
+
+	kit_init(&whole, 3);
+	whole.o.config.segment_bytes = 1 << 20;
+	EXPECT_OK(kit_open(&whole));
+	for (int i = 0; i < 6; i++)
+		EXPECT_OK(kit_append(&whole, 1));
+	kit_close(&whole);
+	whole.o.clean = false;
+	EXPECT(fakefs_get(&whole.fs, SEGMENT0, &at, &n));
+	for (int synced = 4; synced <= 6; synced++) {
+		whole.o.recovery_point = batch_last_offset(&whole.v[synced - 1].view) + 1;
+		for (int64_t bit = 0; bit < 8 * n && !test_failed(); bit += 3) {
+			uint8_t *copy = memcpy(mem_alloc((size_t)n), at, (size_t)n);
+			struct kit k;
+
+			copy[bit / 8] ^= (uint8_t)(!is_epoch_byte(&whole, bit / 8) << bit % 8);
+			copy_kit(&k, &whole, 4);
+			fakefs_put(&k.fs, SEGMENT0, copy, n);
+			EXPECT_OK(kit_open(&k));
+			if (plog_bytes(k.l) < n || plog_end(k.l) != whole.end)
+				expect_prefix(&k, &whole, bit / 8);
+			if (plog_end(k.l) < whole.o.recovery_point)
+				EXPECT_EQ(k.rec.corrupt_offset, plog_end(k.l));
+			mem_free(copy);
+			kit_fini(&k);
+		}
+	}
+	kit_fini(&whole);
+}
+
 TEST(only_what_lies_behind_the_recovery_point_is_scanned)
 {
 	struct kit k;
