@@ -23,17 +23,23 @@ static bool has_file(struct env *env, const char *dir, const char *name)
 	return !uuid_is_zero(file_id(env, path));
 }
 
-/* A first start there would give an empty cluster Kafka's id, and brokers would join it. */
-static enum err refuse_kafka_dir(struct env *env, const char *dir, char *why, size_t cap)
+/* A first start there would give an empty cluster the id of an existing one. */
+static enum err refuse_foreign_dir(struct env *env, const char *dir, char *why, size_t cap)
 {
-	if (!has_file(env, dir, "__cluster_metadata-0/quorum-state") ||
-	    has_file(env, dir, "quorum-state"))
+	if (has_file(env, dir, "quorum-state"))
 		return ERR_OK;
-	(void)snprintf(
-		why, cap,
-		"%s has Apache Kafka's metadata: migrate it with weir storage adopt --into, or "
-		"use an empty directory",
-		dir);
+	if (has_file(env, dir, "__cluster_metadata-0/quorum-state"))
+		(void)snprintf(why, cap,
+			       "%s has Apache Kafka's metadata: migrate it with weir storage adopt "
+			       "--into, or use an empty directory",
+			       dir);
+	else if (has_file(env, dir, "replication-offset-checkpoint"))
+		(void)snprintf(why, cap,
+			       "%s is a broker's log directory: set metadata.log.dir to the "
+			       "controller's own, such as that of weir storage adopt --into",
+			       dir);
+	else
+		return ERR_OK;
 	return ERR_INVALID;
 }
 
@@ -47,7 +53,7 @@ enum err controller_start(struct controller_boot *p, struct env *env, struct res
 	p->env = env;
 	p->resolved = r;
 	p->cluster_id = cluster_id;
-	if ((e = refuse_kafka_dir(env, r->dir, why, cap)) != ERR_OK ||
+	if ((e = refuse_foreign_dir(env, r->dir, why, cap)) != ERR_OK ||
 	    (e = meta_dir_open(env, r->dir, r->node.id, cluster_id, &p->dir, why, cap)) != ERR_OK)
 		return e;
 	r->node.ctl.cluster_id = str_of(p->dir.cluster_id);

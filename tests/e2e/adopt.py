@@ -190,6 +190,22 @@ def no_controller_starts_on_kafkas_metadata():
 
 
 @test
+def no_controller_starts_in_a_brokers_directory():
+    with Cluster(brokers=1) as c:
+        k = Left(c)
+        k.write(batches(k.t))
+        for is_first in (True, False):
+            expect_eq("is renamed" in c.weir("storage", "adopt", k.dir, "--yes").stdout, is_first, "a rename is announced")
+        shutil.copytree(k.dir, k.into)    # a node of Kafka with both roles has one id and one directory
+        properties = pathlib.Path(k.into, "meta.properties")
+        properties.write_text(properties.read_text().replace("node.id=1", "node.id=101"))
+        before = read_files(k.into)
+        expect(c.weir("local", "restart", "101", check=False).returncode, "the controller started")
+        expect("is a broker's log directory" in c.log_text(101), "the refusal names no cause")
+        expect(read_files(k.into) == before, "the broker's directory was changed")
+
+
+@test
 def a_rollback_outdates_the_adopted_controller():
     with Cluster(brokers=1) as c:
         k = Left(c)

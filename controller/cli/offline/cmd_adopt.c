@@ -325,6 +325,14 @@ static const struct strmap_slot *sorted_notes(struct adoption *a)
 	return v;
 }
 
+static bool renames_metadata(const struct adoption *a)
+{
+	for (int i = 0; i < a->cli->n_args; i++)
+		if (verify_has(&a->dirs[i].names, ADOPT_METADATA))
+			return true;
+	return false;
+}
+
 static void tell_plan(struct adoption *a)
 {
 	const struct image *im = a->kraft.image;
@@ -336,14 +344,14 @@ static void tell_plan(struct adoption *a)
 	       "checked          replicas: %" PRId64
 	       ", %s; ending in an interrupted write: %" PRId64 "\n"
 	       "will change      indexes of %" PRId64
-	       " segments; compacted logs get a marker file; " ADOPT_METADATA " is renamed\n"
+	       " segments; compacted logs get a marker file%s\n"
 	       "not read         Kafka's properties files: copy retention and other defaults from "
 	       "them to Weir's\n",
 	       text_of_user(cli, a->dirs[0].whose.cluster_id), text_of_user(cli, a->from),
 	       im->offset - 1, text_of_time(cli, a->kraft.last_ms), im->n_topics, im->n_brokers,
 	       new_quorum_users(im), im->acls ? im->acls->n : 0, im->quotas ? im->quotas->n : 0,
 	       a->verify.partitions, text_of_bytes(cli, a->verify.bytes), a->verify.torn,
-	       a->n_indexes);
+	       a->n_indexes, renames_metadata(a) ? "; " ADOPT_METADATA " is renamed" : "");
 	for (const struct strmap_slot *s = sorted_notes(a); s->value; s++)
 		printf("%s: %s\n", text_of_user_str(cli, s->key), text_of_user(cli, s->value));
 	(void)fflush(stdout);
