@@ -296,6 +296,9 @@ static enum err settle_end(struct plog *l, const struct plog_options *o, bool is
 				 F_Z("dir", l->dir), F_I64("segment", plog_active(l)->base),
 				 F_I64("whole", whole));
 			from = plog_active(l)->base;
+		} else if (o->recovery_point > plog_active(l)->base &&
+			   o->recovery_point != l->end) {
+			from = o->recovery_point; /* the last header may be damaged */
 		}
 	}
 	if (e == ERR_OK && from != INT64_MAX)

@@ -122,7 +122,8 @@ enum err salvage_tail(struct scan *sc, int32_t i, int64_t at)
 {
 	struct plog *l = sc->l;
 	struct segment *s = &l->v[i];
-	bool corrupt = sc->next_offset < sc->from;
+	int64_t recovery_point = sc->options->recovery_point;
+	bool corrupt = sc->next_offset < recovery_point;
 	enum err e = ERR_OK;
 
 	for (int32_t k = i + 1; k < l->n; k++)
@@ -136,7 +137,8 @@ enum err salvage_tail(struct scan *sc, int32_t i, int64_t at)
 			  "corruption: an invalid batch is followed by valid ones, or lies below "
 			  "the recovery point",
 			  F_Z("dir", l->dir), F_I64("segment", s->base), F_I64("position", at),
-			  F_I64("offset", sc->next_offset), F_I64("recovery_point", sc->from));
+			  F_I64("offset", sc->next_offset),
+			  F_I64("recovery_point", recovery_point));
 		MARK(damage_in_the_middle);
 		sc->rec->corrupt_offset = sc->next_offset;
 		e = quarantine_rest(sc, s, at);

@@ -9,7 +9,7 @@ struct scan {
 	struct plog *l;
 	const struct plog_options *options;
 	struct plog_recovery *rec;
-	int64_t from;        /* the recovery point */
+	int64_t from;        /* the recovery point, or an offset below it */
 	int64_t next_offset; /* least base offset that may come */
 	int32_t epoch;       /* of the last good batch */
 	uint8_t *window;     /* of the file being read: [window_at, window_at + window_n) */

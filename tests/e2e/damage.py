@@ -89,6 +89,33 @@ def flipped_bits_in_a_follower_are_found_and_fetched_again():
 
 
 @test
+def a_damaged_last_header_is_found_after_a_clean_stop():
+    batches, positions = 5, {"offset": 5, "length": 9, "delta": 24}
+    with Cluster() as c:
+        p = producer(c)
+        for topic in positions:
+            c.create(topic, [[1, 2, 3]], min_insync_replicas=3)
+        c.create("alone", [[3]])
+        positions["alone"] = positions["offset"]
+        for topic in [*positions] * batches:
+            send_ok(p, topic, b"x")
+        c.weir("local", "down")
+        for topic, position in positions.items():
+            path = active(c, 3, topic=topic)
+            poke(path, os.path.getsize(path) // batches * (batches - 1) + position, b"\1")
+        c.weir("local", "up", "--timeout", "2s", check=False)
+        c.refresh()
+        for topic in positions:
+            wait_for(lambda t=topic: glob.glob(c.log_dir(3, t) + "/*.corrupt"), 20, f"the last batch of {topic} to be set aside")
+        wait_for(lambda: c.partition("alone")["leader"] < 0, 20, "the only replica to wait for the operator")
+        c.weir("leaders", "elect", "alone-0", "--unclean", "--allow-data-loss")
+        expect_eq(len(values(c, "alone")), batches - 1, "records of the only replica")
+        for topic in positions.keys() - {"alone"}:
+            c.wait_isr(topic, [1, 2, 3])
+            equal_replicas(c, topic)
+
+
+@test
 def damaged_leader_epochs_are_found_although_no_crc_covers_them():
     batches, epoch_position = 5, 12
     # The batches have epoch 0.  A topic that broker 3 leads gets epoch 1 when that broker is killed.

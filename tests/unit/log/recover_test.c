@@ -141,6 +141,10 @@ TEST(a_flipped_byte_in_the_middle_is_corruption_and_nothing_is_thrown_away)
 /* Damage that leaves the headers consistent is the scrubber's to find. */
 TEST(a_damaged_header_near_the_recovery_point_never_decides_where_the_log_ends)
 {
+	static const struct {
+		int n_synced;
+		bool is_clean;
+	} stops[] = { { 4, false }, { 5, false }, { 6, false }, { 6, true } };
 	const uint8_t *at;
 	struct kit whole;
 	int64_t n;
@@ -151,10 +155,12 @@ TEST(a_damaged_header_near_the_recovery_point_never_decides_where_the_log_ends)
 	for (int i = 0; i < 6; i++)
 		EXPECT_OK(kit_append(&whole, 1));
 	kit_close(&whole);
-	whole.o.clean = false;
 	EXPECT(fakefs_get(&whole.fs, SEGMENT0, &at, &n));
-	for (int synced = 4; synced <= 6; synced++) {
-		whole.o.recovery_point = batch_last_offset(&whole.v[synced - 1].view) + 1;
+	for (size_t i = 0; i < ARRAY_LEN(stops); i++) {
+		whole.o.clean = stops[i].is_clean;
+		whole.o.is_vouched = stops[i].is_clean;
+		whole.o.recovery_point =
+			batch_last_offset(&whole.v[stops[i].n_synced - 1].view) + 1;
 		for (int64_t bit = 0; bit < 8 * n && !test_failed(); bit += 3) {
 			uint8_t *copy = memcpy(mem_alloc((size_t)n), at, (size_t)n);
 			struct kit k;
