@@ -48,10 +48,22 @@ enum err recover_open(struct env *env, const char *dir, struct recover *r, char 
 
 	if (e != ERR_OK || r->image->n_voters > 0)
 		return e;
-	(void)snprintf(why, cap, "%s has no metadata of a quorum: there is nothing to recover from",
-		       dir);
+	if ((e = meta_dir_check_complete(env, dir, why, cap)) == ERR_OK) {
+		(void)snprintf(why, cap,
+			       "%s has no metadata of a quorum: there is nothing to recover from",
+			       dir);
+		e = ERR_NOT_FOUND;
+	}
 	recover_close(r);
-	return ERR_NOT_FOUND;
+	return e;
+}
+
+/* The metadata of an interrupted recovery is written again, above its own numbers. */
+static void forget_image(struct recover *r)
+{
+	r->seen = history_position_of(r->image);
+	image_put(r->image);
+	r->image = image_new();
 }
 
 enum err recover_open_any(struct env *env, const char *dir, struct recover *r, char *why,
@@ -70,6 +82,8 @@ enum err recover_open_any(struct env *env, const char *dir, struct recover *r, c
 		e = read_log(r, &end, why, cap);
 	if (e == ERR_OK)
 		e = read_state(r, end, why, cap);
+	if (e == ERR_OK && meta_dir_check_complete(env, dir, why, cap) != ERR_OK)
+		forget_image(r);
 	if (e != ERR_OK)
 		recover_close(r);
 	(void)snprintf(r->copy, sizeof(r->copy), "%s/before-recovery-%lld", dir, (long long)end);
@@ -311,8 +325,20 @@ static enum err write_state(struct recover *r)
 				   r->image->history.recovered.epoch, dump, r->image);
 }
 
+/* The cluster's id comes last: with it and without the state, brokers would be told that they have
+ * no topics. */
+static enum err write_state_and_id(struct recover *r, const char *cluster_id)
+{
+	enum err e = meta_dir_begin_recovery(r->env, r->dir, r->id, str_of(cluster_id), &r->home);
+
+	if (e == ERR_OK)
+		e = write_state(r);
+	return e != ERR_OK ? e : meta_dir_end_recovery(r->env, r->dir);
+}
+
 enum err recover_write(struct recover *r, char *why, size_t cap)
 {
+	bool keeps_id = r->cluster_id[0] == 0 || strcmp(r->cluster_id, r->home.cluster_id) == 0;
 	enum err e = copy_all(r);
 
 	if (e != ERR_OK) {
@@ -325,9 +351,7 @@ enum err recover_write(struct recover *r, char *why, size_t cap)
 	else
 		r->image->n_voters = 0; /* see recover_write_new */
 	if (e == ERR_OK)
-		e = write_state(r);
-	if (e == ERR_OK && r->cluster_id[0] != 0)
-		e = meta_dir_adopt(r->env, r->dir, r->id, str_of(r->cluster_id), &r->home);
+		e = keeps_id ? write_state(r) : write_state_and_id(r, r->cluster_id);
 	if (e != ERR_OK)
 		(void)snprintf(
 			why, cap,
@@ -336,8 +360,7 @@ enum err recover_write(struct recover *r, char *why, size_t cap)
 	return e;
 }
 
-/* Who has a log that names no voters makes itself the only one (quorum_boot.c).  The cluster's id
- * comes last: with it and without the state, brokers would be told that they have no topics. */
+/* A controller whose log names no voters makes itself the only one (quorum_boot.c). */
 enum err recover_write_new(struct recover *r, char *why, size_t cap)
 {
 	const struct meta_dir of = r->home;
@@ -346,11 +369,9 @@ enum err recover_write_new(struct recover *r, char *why, size_t cap)
 	if (e != ERR_OK)
 		return e;
 	r->image->n_voters = 0;
-	e = write_state(r);
-	if (e == ERR_OK)
-		e = meta_dir_adopt(r->env, r->dir, r->id,
-				   str_of(r->cluster_id[0] ? r->cluster_id : of.cluster_id),
-				   &r->home);
+	if (r->cluster_id[0] == 0)
+		(void)snprintf(r->cluster_id, sizeof(r->cluster_id), "%s", of.cluster_id);
+	e = write_state_and_id(r, r->cluster_id);
 	if (e != ERR_OK)
 		(void)snprintf(why, cap, "%s cannot be written: %s; empty it before the next try",
 			       r->dir, err_text(e));
@@ -361,7 +382,7 @@ static void take_name(void *arg, const struct file_name *f)
 {
 	struct names *to = arg;
 
-	if (f->is_dir || strcmp(f->name, ".lock") == 0)
+	if (f->is_dir || strcmp(f->name, ".lock") == 0 || strcmp(f->name, META_DIR_PENDING) == 0)
 		return;
 	if (to->n == NAMES_MAX || strlen(f->name) >= sizeof(to->v[0]))
 		to->is_cut = true;

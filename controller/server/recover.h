@@ -30,7 +30,8 @@ struct recover {
 must_check enum err recover_open(struct env *, const char *dir, struct recover *, char *why,
 				 size_t cap);
 bool recover_is_alone(const struct recover *);   /* it leads without the others already */
-/* Opens a directory like recover_open, also one that has no metadata yet. */
+/* Opens a directory like recover_open, also one that has no metadata yet.  After an interrupted
+ * recovery from another source, the image is empty. */
 must_check enum err recover_open_any(struct env *, const char *dir, struct recover *, char *why,
 				     size_t cap);
 /* Before either write: this image, which is moved, takes the place of the directory's.  It comes

@@ -4,12 +4,14 @@ import glob
 import json
 import os
 import shutil
+import signal
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Producer
 
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, require_tools, test, wait_for
 from lib.secure import Secure
 
 
@@ -197,6 +199,43 @@ def without_any_disk_the_brokers_know_it():
         wait_for(lambda: roles(c).get(102) == "observer", 20, "another controller to follow")
         c.weir("quorum", "add-voter", "102")
         c.kill(c.partition("t")["leader"])
+        send(c, "t", 100)
+        expect_eq(records(c, "t"), 200, "records")
+
+
+def kill_at_rename(c, n, *args):
+    """Returns False if the command ends before its n-th rename."""
+    done = subprocess.run(["strace", "-o", os.devnull, "-e", "trace=/^rename", "-e", f"inject=/^rename:signal=KILL:when={n}",
+                           WEIR, *args, "-b", c.bootstrap], capture_output=True, timeout=45 * PATIENCE, check=False)
+    return done.returncode == -signal.SIGKILL
+
+
+@test
+def a_killed_recovery_starts_no_controller_and_can_be_repeated():
+    require_tools("strace")
+    with Cluster() as c:
+        c.create("t")
+        send(c, "t", 100)
+        c.weir("metadata", "snapshot", "save", c.dir + "/saved")
+        recover = [*lose_all(c), "--yes"]
+        start(c, 101)
+        wait_for(lambda: "began a new cluster" in c.log_text(101), 20, "a new cluster")
+        c.kill(101)
+        shutil.move(data(c, 101), c.dir + "/begun")
+        from_brokers, saved = ["--from-brokers"], ["--saved", c.dir + "/saved"]
+        for has_begun, source, n_renames in ((True, from_brokers, 2), (False, saved, 3), (False, from_brokers, 3)):
+            for n in range(1, n_renames + 1):
+                shutil.rmtree(data(c, 101), ignore_errors=True)
+                if has_begun:
+                    shutil.copytree(c.dir + "/begun", data(c, 101))
+                expect(kill_at_rename(c, n, *recover, *source), f"no rename {n}")
+                if n == n_renames:    # the metadata is there, but not its cluster id
+                    n_refusals = c.log_text(101).count("was interrupted")
+                    start(c, 101)
+                    expect_eq(c.log_text(101).count("was interrupted"), n_refusals + 1, "the controller's refusals")
+                    is_refused(c, "was interrupted", *recover[:3], "--yes")
+                c.weir(*recover, *source)
+        lead_alone(c, 101)
         send(c, "t", 100)
         expect_eq(records(c, "t"), 200, "records")
 

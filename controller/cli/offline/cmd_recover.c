@@ -353,9 +353,9 @@ static int open_disk(struct cli *cli, struct recover *r)
 	if ((e = (has_source(cli) ? recover_open_any : recover_open)(r->env, dir, r, why,
 								     sizeof(why))) != ERR_OK)
 		return cli_fail(cli,
-				e == ERR_LOCKED      ? CLI_UNSAFE
-				: e == ERR_NOT_FOUND ? CLI_MISSING
-						     : CLI_FAILED,
+				e == ERR_LOCKED || e == ERR_EXISTS ? CLI_UNSAFE
+				: e == ERR_NOT_FOUND               ? CLI_MISSING
+								   : CLI_FAILED,
 				"%s", why);
 	return CLI_OK;
 }

@@ -23,9 +23,11 @@ int new_quorum_is_ours(struct cli *cli, const char *path, const char *server)
 			"%s belongs to another user: run this as the user of the %s", path, server);
 }
 
+/* An attempt that was killed at its beginning leaves the lock and the temporary file. */
 static void note_name(void *is_used, const struct file_name *f)
 {
-	*(bool *)is_used |= strcmp(f->name, "lost+found") != 0;
+	*(bool *)is_used |= strcmp(f->name, "lost+found") != 0 && strcmp(f->name, ".lock") != 0 &&
+			    strcmp(f->name, "meta.properties.tmp") != 0;
 }
 
 /* A broker deletes partitions with all that is in them, and a disk that is replaced takes both. */

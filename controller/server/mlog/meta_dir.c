@@ -15,6 +15,9 @@ static enum err take_lock(struct env *, const char *dir, struct meta_dir *);
 static enum err read_properties(struct env *, const char *path, char *to, size_t cap);
 static enum err write_properties(struct env *, const char *dir, int32_t node_id,
 				 const struct meta_dir *);
+static enum err write_file(struct env *, const char *dir, const char *name, int32_t node_id,
+			   const struct meta_dir *);
+static enum err replace_properties(struct env *, const char *dir, const char *name);
 static struct str property(struct str text, struct str key);
 static void copy(char *to, size_t cap, struct str);
 
@@ -42,6 +45,8 @@ enum err meta_dir_open(struct env *env, const char *dir, int32_t node_id, struct
 				err_text(e));
 		goto out;
 	}
+	if ((e = meta_dir_check_complete(env, dir, why, cap)) != ERR_OK)
+		goto out;
 	(void)snprintf(path, sizeof(path), "%s/meta.properties", dir);
 	e = read_properties(env, path, text, sizeof(text));
 	if (e == ERR_NOT_FOUND) {
@@ -132,6 +137,39 @@ enum err meta_dir_adopt(struct env *env, const char *dir, int32_t node_id, struc
 	return e;
 }
 
+enum err meta_dir_begin_recovery(struct env *env, const char *dir, int32_t node_id,
+				 struct str cluster_id, const struct meta_dir *m)
+{
+	struct meta_dir next = *m;
+	enum err e;
+
+	if (cluster_id.n == 0 || cluster_id.n >= sizeof(m->cluster_id))
+		return ERR_INVALID;
+	copy(next.cluster_id, sizeof(next.cluster_id), cluster_id);
+	e = write_file(env, dir, META_DIR_PENDING, node_id, &next);
+	return e != ERR_OK ? e : env->files->sync_dir(env, dir);
+}
+
+enum err meta_dir_end_recovery(struct env *env, const char *dir)
+{
+	return replace_properties(env, dir, META_DIR_PENDING);
+}
+
+enum err meta_dir_check_complete(struct env *env, const char *dir, char *why, size_t cap)
+{
+	char path[4096];
+
+	(void)snprintf(path, sizeof(path), "%s/" META_DIR_PENDING, dir);
+	if (uuid_is_zero(file_id(env, path)))
+		return ERR_OK;
+	(void)snprintf(why, cap,
+		       "the command that wrote %s was interrupted: repeat weir quorum recover with "
+		       "--from-brokers or --saved, or empty the directory and repeat weir storage "
+		       "adopt",
+		       dir);
+	return ERR_EXISTS;
+}
+
 void meta_dir_close(struct meta_dir *m)
 {
 	file_put(m->lock);
@@ -165,24 +203,40 @@ static enum err read_properties(struct env *env, const char *path, char *to, siz
 static enum err write_properties(struct env *env, const char *dir, int32_t node_id,
 				 const struct meta_dir *m)
 {
-	char path[4096], tmp[4096], text[PROPERTIES_MAX];
+	enum err e = write_file(env, dir, "meta.properties.tmp", node_id, m);
+
+	return e != ERR_OK ? e : replace_properties(env, dir, "meta.properties.tmp");
+}
+
+static enum err write_file(struct env *env, const char *dir, const char *name, int32_t node_id,
+			   const struct meta_dir *m)
+{
+	char path[4096], text[PROPERTIES_MAX];
 	struct file_iov iov = { text, 0 };
 	struct file *f;
 	enum err e;
 
-	(void)snprintf(path, sizeof(path), "%s/meta.properties", dir);
-	(void)snprintf(tmp, sizeof(tmp), "%s/meta.properties.tmp", dir);
+	(void)snprintf(path, sizeof(path), "%s/%s", dir, name);
 	iov.n = (size_t)snprintf(text, sizeof(text),
 				 "version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n",
 				 m->cluster_id, node_id, m->directory_id);
-	if ((e = env->files->open(env, tmp, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &f)) !=
+	if ((e = env->files->open(env, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &f)) !=
 	    ERR_OK)
 		return e;
 	if ((e = f->ops->writev(f, &iov, 1, 0)) == ERR_OK)
 		e = f->ops->sync(f);
 	file_put(f);
-	if (e == ERR_OK)
-		e = env->files->rename(env, tmp, path);
+	return e;
+}
+
+static enum err replace_properties(struct env *env, const char *dir, const char *name)
+{
+	char from[4096], to[4096];
+	enum err e;
+
+	(void)snprintf(from, sizeof(from), "%s/%s", dir, name);
+	(void)snprintf(to, sizeof(to), "%s/meta.properties", dir);
+	e = env->files->rename(env, from, to);
 	return e != ERR_OK ? e : env->files->sync_dir(env, dir);
 }
 
