@@ -152,19 +152,20 @@ static bool is_voter(const Weir__Quorum *q, const Weir__HostRecord *h)
 
 /* Two voters that do not trust each other could not form a majority after a failure, and without
  * a majority they could not learn of each other either. */
+static bool have_mutual_trust(const Weir__HostRecord *a, const Weir__HostRecord *b)
+{
+	return a->applied >= b->joined && b->applied >= a->joined;
+}
+
 static bool is_spare(const Weir__Hosts *all, const Weir__Quorum *q, const Weir__HostRecord *h)
 {
 	const Weir__QuorumMember *m = roster_find_member(q, h->controller);
 
 	if (h->has_left || h->has_voted || !m || m->is_voter || !quorum_is_up(q, m))
 		return false;
-	for (size_t i = 0; i < all->n_hosts; i++) {
-		const Weir__HostRecord *other = all->hosts[i];
-
-		if (is_voter(q, other) &&
-		    (other->applied < h->joined || h->applied < other->joined))
+	for (size_t i = 0; i < all->n_hosts; i++)
+		if (is_voter(q, all->hosts[i]) && !have_mutual_trust(h, all->hosts[i]))
 			return false;
-	}
 	return true;
 }
 
@@ -179,16 +180,27 @@ int32_t roster_count_spares(const Weir__Hosts *all, const Weir__Quorum *q, int32
 	return n;
 }
 
+/* Whether another spare remains one after `h` has become a voter. */
+static bool has_next_spare(const Weir__Hosts *all, const Weir__Quorum *q, const Weir__HostRecord *h)
+{
+	for (size_t i = 0; i < all->n_hosts; i++)
+		if (all->hosts[i] != h && is_spare(all, q, all->hosts[i]) &&
+		    have_mutual_trust(h, all->hosts[i]))
+			return true;
+	return false;
+}
+
 /* A second voter is added only when a third is ready: two voters fail more often than one. */
 struct voter_change roster_plan_voters(const Weir__Hosts *all, const Weir__Quorum *q)
 {
-	int32_t n_voters = quorum_voters(q), spare;
+	int32_t n_voters = quorum_voters(q);
 
 	for (size_t i = 0; i < all->n_hosts; i++)
 		if (all->hosts[i]->has_left && is_voter(q, all->hosts[i]))
 			return (struct voter_change){ all->hosts[i]->controller, true };
-	if (n_voters < ROSTER_VOTERS &&
-	    n_voters + roster_count_spares(all, q, &spare) >= ROSTER_VOTERS)
-		return (struct voter_change){ spare, false };
+	for (size_t i = 0; i < all->n_hosts && n_voters < ROSTER_VOTERS; i++)
+		if (is_spare(all, q, all->hosts[i]) &&
+		    (n_voters + 1 == ROSTER_VOTERS || has_next_spare(all, q, all->hosts[i])))
+			return (struct voter_change){ all->hosts[i]->controller, false };
 	return (struct voter_change){ -1, false };
 }
