@@ -149,6 +149,22 @@ def a_removed_host_is_locked_out_and_its_vote_passes_on():
 
 
 @test
+def a_host_that_runs_in_part_is_named_and_can_be_passed():
+    with Hosts() as hosts:
+        first, token = hosts.start_first()
+        second, third = hosts.start_next(token), hosts.add()
+        first.wait_for_nodes(2, 1)
+        second.stop("controller")
+        third.join(token, code=3, says=f"weir node leave {second.name} --force")
+        second.stop()
+        first.wait_for_output("node list", f"{second.name} .* up", 0)
+        third.join(token, says=f"{second.name} is not running")
+        third.start("broker", "controller")
+        first.wait_for_output("quorum status", "observers +1")
+        first.weir("node", "leave", third.name, "--force", "--yes", says="has left")
+
+
+@test
 def a_replacement_inherits_neither_a_fence_nor_a_drain():
     with Hosts() as hosts:
         first, token = hosts.start_first()

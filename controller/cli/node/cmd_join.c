@@ -179,17 +179,19 @@ static int check_outbound(struct joiner *j, const Weir__HostRecord *peer, enum h
 	/* A host that joins at the same time may be starting its nodes. */
 	while (!channel_dial(&c, j->cli, to) && cli_now_ms() < deadline_ms)
 		cli_sleep_ms(RETRY_MS);
-	if (c.why)
-		code = cli_fail(j->cli, CLI_UNREACHABLE, "this host cannot connect to %s: %s",
-				roster_format_address(&j->cli->mem, to), c.why);
-	else if (port == PORT_CLIENTS && h->record.broker >= 0 &&
-		 !(channel_start_tls(&c, &conf, peer->client_name) &&
-		   channel_complete_handshake(&c)))
+	if (!c.why && port == PORT_CLIENTS && h->record.broker >= 0 &&
+	    !(channel_start_tls(&c, &conf, peer->client_name) &&
+	      (channel_complete_handshake(&c) || !tls_fd_why(c.tls)))) {
 		code = cli_fail(
 			j->cli, CLI_USAGE,
 			"clients of this host would not trust %s; use --cert and --ca on every "
 			"broker or on none: %s",
 			peer->name, c.why);
+	} else if (c.why) {
+		setup_explain_blocking_host(peer);
+		code = cli_fail(j->cli, CLI_UNREACHABLE, "this host cannot connect to %s: %s",
+				roster_format_address(&j->cli->mem, to), c.why);
+	}
 	channel_close(&c);
 	return code;
 }
@@ -203,7 +205,7 @@ static int check_peer(struct joiner *j, const Weir__HostRecord *peer)
 	int code = CLI_OK;
 
 	if (r->try_another)
-		host_report_progress("note: a join needs the agent of every running host");
+		setup_explain_blocking_host(peer);
 	if (r->code)
 		return report_failure(j, agent, r);
 	if (llabs(ahead_ms) > CLOCK_TOLERANCE_MS)
@@ -254,8 +256,9 @@ static int check_cluster(struct joiner *j)
 			code = check_peer(j, peer);
 		else
 			host_report_progress(
-				"warning: %s is not running, so its connections were not checked",
-				peer->name);
+				"warning: %s %s, so its connections were not checked", peer->name,
+				roster_is_up(r->hosts, peer) ? "has not finished its join"
+							     : "is not running");
 	}
 	return code ? code : adopt_ids(j, r->host);
 }

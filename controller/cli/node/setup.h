@@ -44,3 +44,5 @@ must_check int setup_complete_files(const struct host_setup *, const Weir__Hosts
 must_check int setup_reopen_host(struct host *);
 /* Starts the nodes, waits for them and reports the cluster's state. */
 must_check int setup_start_nodes(const struct host *);
+/* Prints the ways past a host that runs only in part. */
+void setup_explain_blocking_host(const Weir__HostRecord *);

@@ -94,8 +94,17 @@ static bool is_broker_active(const struct host *h)
 	return is_active;
 }
 
-/* Returns a constant that names the next missing step, or NULL. */
-static const char *find_missing_step(struct controllers *c)
+void setup_explain_blocking_host(const Weir__HostRecord *peer)
+{
+	host_report_progress("note: a join needs the agent and all nodes of every running host. If "
+			     "a part of %s has failed, restart it, or stop the rest of that host, "
+			     "or lock it out: weir node leave %s --force",
+			     peer->name, peer->name);
+}
+
+/* Returns a constant that names the next missing step, or NULL.  *lagging: the host that this step
+ * waits for, or NULL. */
+static const char *find_missing_step(struct controllers *c, const Weir__HostRecord **lagging)
 {
 	const struct host *h = c->host;
 	const Weir__Hosts *all = controllers_read_hosts(c, 0);
@@ -103,6 +112,7 @@ static const char *find_missing_step(struct controllers *c)
 	const Weir__QuorumMember *member;
 	const Weir__HostRecord *self;
 
+	*lagging = NULL;
 	if (!quorum)
 		return "the active controller";
 	c->why = NULL;
@@ -110,7 +120,7 @@ static const char *find_missing_step(struct controllers *c)
 	member = roster_find_member(quorum, h->record.controller);
 	if (!self || self->applied == 0)
 		return "this host's agent";
-	if (roster_find_lagging(all, self->joined))
+	if ((*lagging = roster_find_lagging(all, self->joined)))
 		return "the other hosts' agents";
 	if (self->controller >= 0 && (!member || !quorum_is_up(quorum, member)))
 		return "this host's controller";
@@ -125,9 +135,10 @@ static int wait_until_ready(const struct host *h)
 	int64_t deadline_ms =
 		cli_now_ms() + (cli_flag(cli, "timeout") ? cli->timeout_ms : START_MS);
 	struct controllers c = { .host = h };
-	const char *step = find_missing_step(&c), *reported = NULL;
+	const Weir__HostRecord *lagging;
+	const char *step = find_missing_step(&c, &lagging), *reported = NULL;
 
-	for (; step && cli_now_ms() < deadline_ms; step = find_missing_step(&c)) {
+	for (; step && cli_now_ms() < deadline_ms; step = find_missing_step(&c, &lagging)) {
 		if (step != reported)
 			host_report_progress("waiting for %s", step);
 		reported = step;
@@ -136,6 +147,8 @@ static int wait_until_ready(const struct host *h)
 	controllers_close(&c);
 	if (!step)
 		return CLI_OK;
+	if (lagging)
+		setup_explain_blocking_host(lagging);
 	return cli_fail(cli, CLI_UNREACHABLE,
 			"timed out waiting for %s%s%s. See journalctl -u 'weir-*', then run this "
 			"command again. If this host was removed: weir node reset",

@@ -45,12 +45,12 @@ class Host:
     def create_token(self, *flags):
         return self.node("token", "create", *flags).strip()
 
-    def start(self):
+    def start(self, *only):
         roles = {path.name.split("-")[0]: path for path in self.root.glob("etc/weir/*-*.properties")}
         commands = {role: [f"{WEIR}-{role}", path] for role, path in roles.items()}
         with self.log.open("a") as log:
             for role, command in (commands | {"agent": [WEIR, "node", "agent", "--root", self.root]}).items():
-                if role not in self.processes:
+                if role not in self.processes and (role in only or not only):
                     self.processes[role] = subprocess.Popen(command, stdout=log, stderr=log, env=self.env)
 
     def stop(self, *roles, kill=False):
