@@ -53,6 +53,7 @@ enum err node_new(struct env *env, const struct node_options *o, struct node **o
 	list_init(&n->sessions);
 	list_init(&n->parked);
 	list_init(&n->applying);
+	list_init(&n->undecided);
 	list_init(&n->waiting);
 	n->stable = image_new();
 	nudge_init(&n->kick, on_kick);
@@ -115,6 +116,8 @@ void node_free(struct node *n)
 		parked_free(p);
 	LIST_FOR (p, &n->applying, struct parked, in_list)
 		parked_free(p);
+	LIST_FOR (p, &n->undecided, struct parked, in_list)
+		parked_free(p);
 	balancer_free(n);
 	quorum_free(n->quorum);
 	ctl_fini(&n->ctl);
@@ -138,6 +141,7 @@ int32_t node_submit(struct node *n, const struct ctl_cmd *cmd, const struct aske
 	p->node = n;
 	p->rpc = by->rpc != NULL ? rpc_get(by->rpc) : NULL;
 	p->id = by->id;
+	p->is_direct = by->is_direct;
 	p->committed = by->committed;
 	p->broker = by->broker;
 	p->metadata_offset = by->metadata_offset;
@@ -166,6 +170,7 @@ int32_t node_submit(struct node *n, const struct ctl_cmd *cmd, const struct aske
 	n->n_unclean += p->result.n_unclean;
 	/* Even a refusal may rest on records that are not committed yet, so it waits for them. */
 	p->end = mlog_end(n->log);
+	p->position = history_position_of(n->ctl.image);
 	list_push_back(&n->parked, &p->in_list);
 	if (p->end == n->stable->offset)
 		nudge_send(n->env, &n->kick);
@@ -306,17 +311,37 @@ static void on_deadline(void *arg)
 	stop_waiting(arg);
 }
 
-/* This controller is not active any more.  Whether what is parked happens is not known here; what
- * is committed is true, whoever has applied it. */
+static void refuse_parked(struct parked *p)
+{
+	if (p->rpc != NULL)
+		node_refuse(p->node, p->rpc, p->id);
+	parked_free(p);
+}
+
+/* This controller is not active any more; its successor may still commit what is parked.  A broker
+ * repeats its request, and the successor recognizes it (ctl_dedup.c).  A tool's repetition would
+ * count as a new request, so its response waits until the outcome is known. */
 void node_resign_parked(struct node *n)
 {
-	LIST_FOR (p, &n->parked, struct parked, in_list) {
-		if (p->rpc != NULL)
-			node_refuse(n, p->rpc, p->id);
-		parked_free(p);
-	}
+	LIST_FOR (p, &n->parked, struct parked, in_list)
+		if (p->is_direct && p->result.n_records > 0 && !n->behind.has_resigned) {
+			list_remove(&p->in_list);
+			list_push_back(&n->undecided, &p->in_list);
+		} else {
+			refuse_parked(p);
+		}
 	LIST_FOR (p, &n->applying, struct parked, in_list)
 		stop_waiting(p);
+}
+
+/* Once a later term has committed a record, the missing records of an earlier one are lost. */
+void node_settle_undecided(struct node *n)
+{
+	LIST_FOR (p, &n->undecided, struct parked, in_list)
+		if (history_judge(n->stable, p->position) == HISTORY_CONTINUES)
+			(p->waits_applied ? stop_waiting : reply)(p);
+		else if (n->stable->controller_epoch > p->position.epoch)
+			refuse_parked(p);
 }
 
 /* A broker applied more, or is fenced and counts no longer. */

@@ -67,6 +67,7 @@ struct node {
 	bool is_active;
 	struct stale_log behind;
 	struct list sessions, parked, applying;  /* parked: by end of its records */
+	struct list undecided;                   /* parked in a term that has ended */
 	struct list waiting;                     /* requests, until it is known who is active */
 	struct map links;                        /* by broker id */
 	struct timer rebalance, leaderless, leaving, suspects;
@@ -105,6 +106,8 @@ struct parked {
 	struct rpc *rpc;                         /* reference; NULL: our own command */
 	uint64_t id;
 	int64_t end;
+	struct history_position position;        /* after its records */
+	bool is_direct;                          /* as in asked_by */
 	struct arena arena;
 	struct ctl_result result;
 	bool waits_applied;
@@ -119,6 +122,7 @@ struct asked_by {                                   /* by whom, and how to answe
 	struct who who;                          /* null: a broker or controller by itself */
 	struct rpc *rpc;
 	uint64_t id;
+	bool is_direct;                          /* a tool's request, which no broker numbers */
 	int64_t applied_timeout_ms;              /* > 0: answer when every broker has applied it */
 	void (*committed)(struct parked *);
 	int32_t broker;
@@ -142,6 +146,7 @@ int32_t node_submit(struct node *, const struct ctl_cmd *, const struct asked_by
 void node_append(struct node *, Weir__MetadataRecord *const *, int32_t n, bool whole, struct who);
 void node_release(struct node *, int64_t end);   /* what waited for no more than this is answered */
 void node_resign_parked(struct node *);
+void node_settle_undecided(struct node *);       /* after `stable` has advanced */
 void node_maybe_snapshot(struct node *);
 void node_progress(struct node *);               /* a broker applied more, came or went */
 void node_reply_error(struct rpc *, uint64_t id, int32_t code, const char *message);

@@ -204,7 +204,7 @@ void node_on_leaving(void *arg)
 	if (!is_over && quorum_leads(n->quorum))
 		is_over = !quorum_hand_over(n->quorum);
 	else if (!is_over)
-		is_over = quorum_leader(n->quorum) >= 0;
+		is_over = quorum_leader(n->quorum) >= 0 && list_empty(&n->undecided);
 	if (!is_over) {
 		timer_after_ms(n->env, &n->leaving, LEAVE_AGAIN_MS);
 		return;
@@ -224,6 +224,7 @@ static void on_committed(void *arg, int64_t end)
 		return;
 	follow(n, end);
 	first_user_correct_protocol(n);
+	node_settle_undecided(n);
 	node_release(n, end);
 	MAP_FOR (slot, &n->links)
 		link_pump(slot->value);
@@ -314,6 +315,7 @@ static void on_snapshot_end(void *arg, void *state, int64_t offset)
 	n->stable = state;
 	n->stable->offset = offset;
 	image_check(n->stable);
+	node_settle_undecided(n);
 }
 
 /* ---- the rest of what the quorum asks -------------------------------------------------------- */

@@ -18,6 +18,11 @@ static struct who who_asks(const struct session *s, const Weir__Request *q)
 	return (struct who){ str_of(q->caller->principal), str_of(q->caller->host) };
 }
 
+static struct asked_by make_requester(const struct session *s, uint64_t id, struct who who)
+{
+	return (struct asked_by){ .who = who, .rpc = s->rpc, .id = id, .is_direct = !s->link };
+}
+
 /* Who may do what, and how much. */
 static void take_access(const Weir__Request *q, struct ctl_cmd *cmd, struct asked_by *by)
 {
@@ -43,7 +48,7 @@ static void take_access(const Weir__Request *q, struct ctl_cmd *cmd, struct aske
 void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 {
 	struct ctl_cmd cmd = { .seed = prng_u64(&s->node->env->prng) };
-	struct asked_by by = { .who = who_asks(s, q), .rpc = s->rpc, .id = id };
+	struct asked_by by = make_requester(s, id, who_asks(s, q));
 
 	link_asks(s, q, &cmd);
 	switch ((int)q->body_case) {
@@ -116,7 +121,7 @@ void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 void rpc_purge_call(struct session *s, uint64_t id, const Weir__Request *q)
 {
 	struct ctl_cmd cmd = { .kind = CTL_PURGE_TIER, .purge_tier = q->purge_tier };
-	struct asked_by by = { .who = who_asks(s, q), .rpc = s->rpc, .id = id };
+	struct asked_by by = make_requester(s, id, who_asks(s, q));
 
 	link_asks(s, q, &cmd);
 	(void)node_submit(s->node, &cmd, &by);
@@ -138,7 +143,7 @@ void rpc_mirror_call(struct session *s, uint64_t id, const Weir__Request *q)
 {
 	struct ctl_cmd cmd = { .seed = prng_u64(&s->node->env->prng),
 			       .wall_ms = env_wall_ms(s->node->env) };
-	struct asked_by by = { .rpc = s->rpc, .id = id };
+	struct asked_by by = make_requester(s, id, (struct who){ 0 });
 	char text[256];
 	struct text why;
 
@@ -168,7 +173,7 @@ void rpc_mirror_call(struct session *s, uint64_t id, const Weir__Request *q)
 void rpc_service_call(struct session *s, uint64_t id, const Weir__Request *q)
 {
 	struct ctl_cmd cmd = { 0 };
-	struct asked_by by = { .rpc = s->rpc, .id = id };
+	struct asked_by by = make_requester(s, id, (struct who){ 0 });
 
 	switch ((int)q->body_case) {
 	case WEIR__REQUEST__BODY_UNREGISTER_BROKER:

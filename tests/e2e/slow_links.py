@@ -13,7 +13,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok
-from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import WEIR, Cluster, Skipped, expect, expect_eq, main, require_tools, test, wait_for
 from lib.ports import PORT_STEP, free_base_port, is_free
 from lib.records import consume, produce
 
@@ -189,27 +189,62 @@ def a_large_request_with_an_unknown_outcome_is_not_reported_as_refused():
         expect(done.returncode == 3 and "may have taken effect" in done.stderr, f"exit code {done.returncode}: {done.stderr}")
 
 
+@contextlib.contextmanager
+def run_change_past_deposal(c, leader, address, *args):
+    """The caller pauses the standbys; they resume when the leader has lost its majority."""
+    def count_deposals():
+        return c.log_text(leader).count("no longer the active controller")
+    before = count_deposals()
+    with subprocess.Popen([WEIR, *args, "--controller", address, "--timeout", "2m"], stdout=subprocess.DEVNULL,
+                          stderr=subprocess.PIPE, text=True) as change:
+        try:
+            yield
+            wait_for(lambda: count_deposals() > before, 30, "the leader to be deposed")
+        finally:
+            for node in CONTROLLERS:
+                c.resume(node)
+        errors = change.communicate()[1]
+    expect_eq(change.returncode, 0, f"the exit code after {errors}")
+
+
 @test
 def a_change_at_a_controller_that_is_deposed_is_not_reported_as_refused():
     with Cluster(1, controllers=3) as c:
         leader = c.json("quorum", "status")["leader"]
-        standbys, errors = [node for node in CONTROLLERS if node != leader], Path(c.dir, "errors")
+        standbys = [node for node in CONTROLLERS if node != leader]
         once = threading.Lock()
 
         def pause_standbys(n):
             if n == CHUNK and once.acquire(blocking=False):    # only the change is that large
                 for node in standbys:
                     c.pause(node)
-        with SlowLink(free_base_port(), c.nodes[leader]["address"]) as link, errors.open("w") as out:
+        with SlowLink(free_base_port(), c.nodes[leader]["address"]) as link:
             link.on_bytes = pause_standbys
-            with subprocess.Popen([WEIR, "topics", "create", "t", "-c", LARGE_CONFIG, "--controller", link.address,
-                                   "--timeout", "2m"], stdout=subprocess.DEVNULL, stderr=out):
-                try:
-                    wait_for(lambda: "may take effect even if an error follows" in errors.read_text(), 30, "the warning")
-                finally:
-                    for node in standbys:
-                        c.resume(node)
-        expect_eq(c.weir("topics", "list", "-o", "name").stdout.split(), ["t"], f"the topics after {errors.read_text()}")
+            with run_change_past_deposal(c, leader, link.address, "topics", "create", "t", "-c", LARGE_CONFIG):
+                pass
+        expect_eq(c.weir("topics", "list", "-o", "name").stdout.split(), ["t"], "the topics")
+
+
+@test
+def a_voter_change_at_a_controller_that_is_deposed_is_not_reported_as_refused():
+    require_tools("strace")
+    with Cluster(1, controllers=3) as c:
+        leader = c.json("quorum", "status")["leader"]
+        kept, removed = (node for node in CONTROLLERS if node != leader)
+        address, trace = c.nodes[leader]["address"], Path(c.dir, "trace")
+        # It stops when it has received the change, before it can acknowledge it.
+        with subprocess.Popen(["strace", "-f", "-o", trace, "-e", "trace=fdatasync", "-e", "inject=fdatasync:signal=STOP:when=1",
+                               "-p", str(c.nodes[kept]["pid"])], stderr=subprocess.PIPE, text=True) as tracer:
+            try:
+                if "attached" not in (said := tracer.stderr.readline()):
+                    raise Skipped(said)
+                with run_change_past_deposal(c, leader, address, "quorum", "remove-voter", str(removed), "--yes"):
+                    wait_for(lambda: "SIGSTOP" in trace.read_text(), 30, "the standby to stop")
+                    tracer.terminate()
+                    tracer.wait()
+            finally:
+                tracer.terminate()
+        wait_for(lambda: "2 of 2 respond" in c.weir("quorum", "status", check=False).stdout, 30, "two voters")
 
 
 @test

@@ -156,8 +156,8 @@ static bool is_interrupted(enum err e, Weir__Response *const *response)
 	return e ? e == ERR_CLOSED : (*response)->status->code == KERR_NETWORK_EXCEPTION;
 }
 
-/* A deposed controller also refuses the changes that it has logged, which its successor may still
- * commit.  Only a broker's requests have numbers by which a repetition is recognized. */
+/* A deposed controller of an older release also refuses the changes that it has logged, which its
+ * successor may still commit.  Any release may have committed a part of a very large change. */
 static void warn_of_unknown_outcome(struct cli *cli, const Weir__Request *request, const char *what)
 {
 	if (cli->link->was_active && !is_look(request) && !cli_switch(cli, "dry-run"))

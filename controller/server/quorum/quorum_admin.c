@@ -3,7 +3,8 @@
  * A change is tried until raft takes it or its time is up: an observer may still be catching up.
  * It is answered when the new set is committed.  A broker that lost the leader in between asks the
  * next one again: what raft refuses then, because it is so already, was made for this very request
- * if the log says so. */
+ * if the log says so.  A tool's request has no number to recognize it by, so it stays here until
+ * its record is committed or lost. */
 #include "common/base/uuid_pb.h"
 #include "controller/server/quorum/quorum_priv.h"
 
@@ -272,12 +273,19 @@ static int32_t code_of(enum raft_verdict v, enum raft_voters_op op)
 	UNREACHABLE();
 }
 
+static bool awaits_outcome(const struct quorum *q, const struct change *c)
+{
+	if (c->end > 0 && raft_log_term(&q->raft.log, q->raft.commit) > c->term)
+		return false; /* a later term has gone on without it */
+	return quorum_leads(q) || (c->end > 0 && c->asker.number <= 0);
+}
+
 void quorum_settle_changes(struct quorum *q)
 {
 	LIST_FOR (c, &q->changes, struct change, in_quorum)
 		if (is_committed(q, c))
 			finish(c, KERR_NONE, NULL);
-		else if (!quorum_leads(q))
+		else if (!awaits_outcome(q, c))
 			finish(c, KERR_NOT_CONTROLLER,
 			       "this controller lost the leadership; the change may or may not "
 			       "take effect");
