@@ -186,6 +186,7 @@ struct ctl_result {
 	int32_t n_measured;                      /* records that `bytes` counts */
 	int32_t n_attributed;                    /* of those: they name their requester */
 	int64_t bytes;
+	const char *size_remedy;                 /* if splitting the request would not help */
 };
 
 void ctl_init(struct ctl *, const struct ctl_options *);

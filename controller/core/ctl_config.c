@@ -197,6 +197,12 @@ static bool write_all(struct edit *e)
 		had |= str_eq(e->now[i].name, STR(MIN_ISR));
 	for (int32_t i = 0; i < e->n; i++)
 		has |= str_eq(e->v[i].name, STR(MIN_ISR)) && !str_null(e->v[i].value);
+	/* In several batches, a failover could leave some topics with the former minimum. */
+	if (had != has && is_of_cluster(e))
+		e->r->size_remedy =
+			"adding or removing the cluster's " MIN_ISR " changes every topic "
+			"that does not set its own: set it on topics first, and remove it "
+			"from them afterwards";
 	if (had && !has)
 		take_back_min_isr(e, im);
 	write_differences(e);

@@ -251,9 +251,9 @@ bool refuse_too_large(struct ctl_result *r)
 	r->n_records = r->n_unclean = 0;
 	r->reply.body_case = WEIR__RESPONSE__BODY__NOT_SET;
 	refuse(r, KERR_POLICY_VIOLATION,
-	       "this request would write more than %d bytes of metadata at once; split it into "
-	       "smaller requests",
-	       CTL_WHOLE_BYTES_MAX);
+	       "this request would write more than %d bytes of metadata at once; %s",
+	       CTL_WHOLE_BYTES_MAX,
+	       r->size_remedy ? r->size_remedy : "split it into smaller requests");
 	return true;
 }
 

@@ -87,6 +87,50 @@ TEST(a_batch_fits_a_frame_with_the_name_of_its_requester)
 	ctlworld_fini(&w);
 }
 
+/* An empty name is the cluster; a NULL value removes the config. */
+static int32_t set_min_isr(struct ctlworld *w, const char *topic, const char *value)
+{
+	Weir__AlterConfigsResource resource = WEIR__ALTER_CONFIGS_RESOURCE__INIT, *all = &resource;
+	Weir__AlterConfig config = WEIR__ALTER_CONFIG__INIT, *configs = &config;
+	Weir__AlterConfigs m = WEIR__ALTER_CONFIGS__INIT;
+	const Weir__Response *r;
+
+	config.name = (char[]){ "min.insync.replicas" };
+	config.value = (char *)(uintptr_t)value;
+	config.op = value ? WEIR__CONFIG_OP__CONFIG_SET : WEIR__CONFIG_OP__CONFIG_DELETE;
+	resource.type = topic[0] ? IMAGE_TOPIC : IMAGE_BROKER;
+	resource.name = (char *)(uintptr_t)topic;
+	resource.configs = &configs;
+	resource.n_configs = 1;
+	m.resources = &all;
+	m.n_resources = 1;
+	r = ctlworld_do(w, &(struct ctl_cmd){ .kind = CTL_ALTER_CONFIGS, .alter_configs = &m });
+	return r ? r->configs->resources[0]->code : w->status.code;
+}
+
+/* The requester's long name makes 15 topics reach the limit. */
+TEST(a_change_that_cannot_be_split_names_a_way_out)
+{
+	struct ctlworld w;
+
+	one_broker(&w);
+	for (int32_t id = 2; id <= 3; id++) {
+		ctlworld_register(&w, id, NULL, true, false);
+		ctlworld_broker(&w, CTL_UNFENCE, id, "caught up");
+	}
+	w.options.default_replication_factor = w.options.default_min_insync = -1;
+	EXPECT_EQ(create(&w, 15, 1, NULL), KERR_NONE);
+	w.requester_bytes = 1 << 20;
+	for (int is_removal = 0; is_removal <= 1; is_removal++) {
+		EXPECT_EQ(set_min_isr(&w, "", is_removal ? NULL : "3"), KERR_POLICY_VIOLATION);
+		EXPECT(w.status.message && strstr(w.status.message, "set it on topics first"));
+		EXPECT_EQ(set_min_isr(&w, "topic-0", "2"), KERR_NONE);
+		EXPECT_EQ(set_min_isr(&w, "", is_removal ? NULL : "3"), KERR_NONE);
+		EXPECT_EQ(set_min_isr(&w, "topic-0", NULL), KERR_NONE);
+	}
+	ctlworld_fini(&w);
+}
+
 TEST(texts_are_bounded)
 {
 	struct ctlworld w;
