@@ -190,6 +190,8 @@ static void adopt(struct ctllink *l, struct image *im)
 	ctllink_learn_voters(l, im);
 	l->behind_logged_us = 0;
 	l->seen.position = history_position_of(im);
+	if (is_ours(l))
+		seen_release_ids(&l->seen, im);
 	seen_save(&l->seen);
 	offer_image(l);
 }

@@ -3,9 +3,11 @@
 
 #include <stdatomic.h>
 
+#include "broker/log/format/logdir.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/base/shard.h"
 #include "common/base/log.h"
+#include "common/meta/replica_dirs.h"
 
 #define SYNC_AFTER_MS 200
 #define RETRY_MS 10000
@@ -22,6 +24,7 @@ void seen_open(struct seen *s, struct broker *b, void (*on_progress)(struct seen
 	s->wanted.broker_epoch = -1;
 	for (int i = 0; i < dirs->n; i++) {
 		s->dirs[i] = (struct seen_dir){ .seen = s, .dir = i, .written = s->wanted };
+		s->dirs[i].withholds_id = dirs->v[i].is_new && dirs->v[i].has_replicas;
 		timer_init(&s->dirs[i].timer, on_timer, &s->dirs[i]);
 	}
 	for (int i = 0; i < dirs->n; i++) {
@@ -68,7 +71,7 @@ static void write_state(struct job *job)
 	struct seen_dir *d = CONTAINER_OF(job, struct seen_dir, write_job);
 	const struct broker *b = d->seen->broker;
 
-	d->has_failed = !dirs_record_identity(b->dirs, d->dir, b->conf->node_id);
+	d->has_failed = d->writes_id && !dirs_record_identity(b->dirs, d->dir, b->conf->node_id);
 	if (d->writing.broker_epoch != d->written.broker_epoch)
 		dirs_record_epoch(b->dirs, d->dir, d->writing.broker_epoch);
 	if (d->writing.file.offset > 0 &&
@@ -103,6 +106,7 @@ static void start_write(struct seen_dir *d)
 		return;
 	d->is_writing = true;
 	d->writing = d->seen->wanted;
+	d->writes_id = !d->withholds_id;
 	d->write_job = (struct job){ .work = write_state,
 				     .done = finish_write,
 				     .disk = dirs_get_disk(d->dir),
@@ -123,6 +127,31 @@ void seen_register(struct seen *s, int64_t broker_epoch)
 	atomic_store(&s->broker->dirs->broker_epoch, broker_epoch);
 	s->wanted.broker_epoch = broker_epoch;
 	start_writes(s);
+}
+
+static bool has_unassigned_replica(const struct broker *b, int dir, const struct image *im)
+{
+	STRMAP_FOR (slot, &b->dirs->found) {
+		const struct dirs_row *row = slot->value;
+		const struct image_partition *ip;
+		const struct image_topic *t;
+		struct str topic;
+		int32_t number;
+
+		if (row->dir == dir && logdir_parse(row->name, &topic, &number) &&
+		    (t = image_topic_named(im, topic)) && (ip = image_partition(t, number)) &&
+		    dirs_found(b->dirs, row->name, t->id) == row &&
+		    replica_dirs_is_missing(im, ip, b->conf->node_id))
+			return true;
+	}
+	return false;
+}
+
+void seen_release_ids(struct seen *s, const struct image *im)
+{
+	for (struct seen_dir *d = s->dirs; d < s->dirs + s->broker->dirs->n; d++)
+		if (d->withholds_id)
+			d->withholds_id = has_unassigned_replica(s->broker, d->dir, im);
 }
 
 void seen_save(struct seen *s)

@@ -7,6 +7,10 @@
  * After a power loss, or in a copy of the directory, it may be older than the replicas.  It then
  * still tells an outdated controller, but it cannot prove that a record removed a replica.
  *
+ * A directory that has replicas and no id gets its id written only when the metadata assigns them
+ * to it.  Beside a recorded id, the next start would take them for outdated copies of replicas in a
+ * missing directory, and keep them offline (partition_open.c).
+ *
  * A failed write is retried, and is no reason to stop or to fail the directory. */
 #pragma once
 #include "broker/log/format/position_file.h"
@@ -22,13 +26,13 @@ struct seen_dir {
 	int dir;
 	struct seen_state written;
 	struct timer timer;
-	bool is_writing, is_syncing, is_dirty, must_retry;
+	bool is_writing, is_syncing, is_dirty, must_retry, withholds_id;
 	struct file *file;
 	/* Each job owns the fields below it while it runs. */
 	struct job write_job;
 	struct seen_state writing;
 	struct file *opened;
-	bool has_failed;
+	bool writes_id, has_failed;
 	struct job sync_job;
 	bool is_name_synced;
 };
@@ -48,6 +52,8 @@ struct seen {
 /* Reads the log directories; blocks.  on_progress: a seen_is_ function may have become true. */
 void seen_open(struct seen *, struct broker *, void (*on_progress)(struct seen *));
 void seen_register(struct seen *, int64_t broker_epoch); /* meta.properties and the run marker */
+/* Before seen_save, with metadata that has the registration of this process. */
+void seen_release_ids(struct seen *, const struct image *);
 void seen_save(struct seen *); /* after a change of position or is_exact */
 /* Neither waits for a directory that is offline or stalled, or whose write has failed. */
 bool seen_is_registered(const struct seen *); /* in every directory */

@@ -1,4 +1,5 @@
 /* missing_dirs.c - brokers start without a log directory, and later with it again. */
+#include "broker/log/format/small_file.h"
 #include "common/meta/replica_dirs.h"
 #include "tests/sim/faults/unplug.h"
 #include "tests/sim/scenes/lib/scene_move.h"
@@ -73,6 +74,34 @@ static void a_directory_goes_before_its_assignment(struct stage *s)
 	expect_log(s, X, "M1");
 }
 
+static bool is_open_on_x(const struct stage *s, const char *unused)
+{
+	(void)unused;
+	return cluster_replica(s->cluster, X, s->topic, 0) != NULL;
+}
+
+/* As after a copy of the replicas to a new disk.  The first process there does not live to assign
+ * them to the directory's new id. */
+static void a_new_directory_outlasts_a_kill_before_its_assignment(struct stage *s)
+{
+	struct env *env;
+
+	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1, .min_isr = 1 });
+	acked(s, "M1", ALL);
+	pass_ms(s, 1000);
+	env = &stage_machine(s, X)->actor[0].env;
+	expect(s, small_file_remove(env, sim_log_dir(0), "meta.properties") == ERR_OK, "an id");
+	kill_node(s, X);
+	start_node(s, X);
+	stage_wait(s, is_open_on_x, NULL, "X to open its replica");
+	kill_node(s, X);
+	start_node(s, X);
+	wait_leader(s, X);
+	expect_log(s, X, "M1");
+	pass_ms(s, 1000);
+	expect(s, disk_has(stage_machine(s, X)->disk, "/data/meta.properties"), "a recorded id");
+}
+
 /* The old copy was placed by a move; the rebuilt one was not. */
 static void a_rebuilt_replica_outlives_the_old_disk(struct stage *s)
 {
@@ -145,6 +174,8 @@ static void a_second_copy_is_renamed_when_there_is_space(struct stage *s)
 const struct scene missing_dir_scenes[] = {
 	{ "every_replica_loses_its_directory", every_replica_loses_its_directory },
 	{ "a_directory_goes_before_its_assignment", a_directory_goes_before_its_assignment },
+	{ "a_new_directory_outlasts_a_kill_before_its_assignment",
+	  a_new_directory_outlasts_a_kill_before_its_assignment },
 	{ "a_rebuilt_replica_outlives_the_old_disk", a_rebuilt_replica_outlives_the_old_disk },
 	{ "an_unusable_directory_gets_no_unclean_election",
 	  an_unusable_directory_gets_no_unclean_election },
