@@ -106,11 +106,11 @@ static bool belong_together(const struct trash_source *v, size_t n)
 
 /* The manifest names the directory, and a start removes a -delete directory that it does not name.
  * So a whole replica is renamed first, and in between is an entry that must be staged again.  A
- * copy is renamed last, because only the manifest says which topic its records belong to. */
+ * copy is renamed last, because only the manifest says which topic its records belong to.
+ * The manifest of an empty replica is synced too: it shows that no record is missing. */
 static enum err finish_stage(struct env *env, const char *root, const char *from, bool is_copy,
 			     struct uuid topic_id, const Weir__TrashEntry *staged)
 {
-	bool has_records = staged->end > 0;
 	char to[SMALL_PATH_MAX];
 	struct uuid was;
 	enum err e = partition_meta_read(env, from, &was);
@@ -118,14 +118,13 @@ static enum err finish_stage(struct env *env, const char *root, const char *from
 	snprintf(to, sizeof(to), "%s/%s", root, staged->directory);
 	if (e || !uuid_eq(was, topic_id))
 		e = partition_meta_write(env, from, topic_id);
-	else if (has_records)
+	else if (staged->end > 0)
 		e = partition_meta_sync(env, from);
 	if (!e && is_copy)
-		e = trash_manifest_write(env, from, staged, has_records);
-	if (e || (e = env->files->rename(env, from, to)) ||
-	    (has_records && (e = env->files->sync_dir(env, root))))
+		e = trash_manifest_write(env, from, staged, true);
+	if (e || (e = env->files->rename(env, from, to)) || (e = env->files->sync_dir(env, root)))
 		return e;
-	return is_copy ? ERR_OK : trash_manifest_write(env, to, staged, has_records);
+	return is_copy ? ERR_OK : trash_manifest_write(env, to, staged, true);
 }
 
 /* No checkpoint has the log start of a replica that has just been restored. */

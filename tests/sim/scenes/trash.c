@@ -1,5 +1,7 @@
 /* trash.c - a topic is deleted and undeleted: every acknowledged record is there again. */
 #include "tests/sim/scenes/lib/scene_trash.h"
+#include "tests/sim/scenes/lib/stage.h"
+#include "tests/sim/world/disk.h"
 
 static void open_with_two_records(struct stage *s)
 {
@@ -79,6 +81,60 @@ static void the_power_goes_right_after_an_undelete(struct stage *s)
 	expect_everywhere(s, "M1 M2");
 }
 
+static void end_process(void *stage, void *keeps_power)
+{
+	struct stage *s = stage;
+
+	s->has_reached_step = true;
+	disk_plan_power_loss(stage_machine(s, X)->disk, 0, NULL, NULL, NULL);
+	(keeps_power ? kill_node : power_off_node)(s, X);
+}
+
+static void plan_kill(struct stage *s)
+{
+	disk_plan_power_loss(stage_machine(s, X)->disk, s->step, end_process, s, s);
+}
+
+static void plan_outage(struct stage *s)
+{
+	disk_plan_power_loss(stage_machine(s, X)->disk, s->step, end_process, s, NULL);
+}
+
+/* The manifest is the only evidence that the replica was complete, even if it has no record. */
+static void interrupt_undelete_of_empty_topic(struct stage *s, void (*plan)(struct stage *))
+{
+	struct disk *copy;
+
+	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1 });
+	delete_topic(s);
+	pass_ms(s, 3000);
+	kill_node(s, X);
+	copy = disk_copy(stage_machine(s, X)->disk);
+	disk_overwrite(stage_machine(s, X)->disk, copy); /* as the kernel's writeback would */
+	disk_free(copy);
+	start_node(s, X);
+	pass_ms(s, 1000);
+	begin_undelete(s, plan);
+	expect(s, s->has_reached_step || s->step > 0, "a disk operation to interrupt");
+	disk_plan_power_loss(stage_machine(s, X)->disk, 0, NULL, NULL, NULL);
+	if (!s->has_reached_step)
+		power_off_node(s, X);
+	start_node(s, X);
+	pass_ms(s, 10000);
+	undelete_topic(s);
+	expect_whole_topic(s, "M9");
+}
+
+static void a_kill_at_each_step_of_staging_an_empty_replica(struct stage *s)
+{
+	interrupt_undelete_of_empty_topic(s, plan_kill);
+}
+
+static void power_fails_at_each_step_of_staging_an_empty_replica(struct stage *s)
+{
+	interrupt_undelete_of_empty_topic(s, plan_outage);
+}
+
 static void open_and_trim(struct stage *s, bool is_recreated)
 {
 	open_stage(s, &(struct staging){ .min_isr = 2, .log_dirs = 2, .is_synced = true });
@@ -135,6 +191,10 @@ const struct scene trash_scenes[] = {
 	{ "a_broker_misses_the_delete_and_the_undelete",
 	  a_broker_misses_the_delete_and_the_undelete },
 	{ "the_power_goes_right_after_an_undelete", the_power_goes_right_after_an_undelete },
+	{ "a_kill_at_each_step_of_staging_an_empty_replica",
+	  a_kill_at_each_step_of_staging_an_empty_replica },
+	{ "power_fails_at_each_step_of_staging_an_empty_replica",
+	  power_fails_at_each_step_of_staging_an_empty_replica },
 	{ "the_power_fails_after_a_trim", the_power_fails_after_a_trim },
 	{ "the_power_fails_after_a_trim_of_a_recreated_topic",
 	  the_power_fails_after_a_trim_of_a_recreated_topic },

@@ -50,8 +50,8 @@ static bool is_answered(const struct stage *s, const char *unused)
 	return s->is_done;
 }
 
-static const Weir__Response *ask(struct stage *s, struct arena *mem, int broker,
-				 const Weir__Request *request)
+static const Weir__Response *try_request(struct stage *s, struct arena *mem, int broker,
+					 const Weir__Request *request)
 {
 	struct exchange x = { s, mem, broker, request, NULL, ERR_OK };
 
@@ -61,18 +61,28 @@ static const Weir__Response *ask(struct stage *s, struct arena *mem, int broker,
 		actor_do(&s->prompt.machine->actor[0], send_request, &x, NULL);
 		stage_wait(s, is_answered, "", "the response about the trash");
 	}
-	expect(s, x.response != NULL, "a response about the trash");
 	return x.response;
+}
+
+static const Weir__TrashEntries *try_trash(struct stage *s, struct arena *mem, int broker,
+					   Weir__TrashRequest *m)
+{
+	Weir__Request request = WEIR__REQUEST__INIT;
+	const Weir__Response *response;
+
+	request.body_case = WEIR__REQUEST__BODY_TRASH;
+	request.trash = m;
+	response = try_request(s, mem, broker, &request);
+	return response ? response->trash : NULL;
 }
 
 static const Weir__TrashEntries *ask_trash(struct stage *s, struct arena *mem, int broker,
 					   Weir__TrashRequest *m)
 {
-	Weir__Request request = WEIR__REQUEST__INIT;
+	const Weir__TrashEntries *entries = try_trash(s, mem, broker, m);
 
-	request.body_case = WEIR__REQUEST__BODY_TRASH;
-	request.trash = m;
-	return ask(s, mem, broker, &request)->trash;
+	expect(s, entries != NULL, "a response about the trash");
+	return entries;
 }
 
 void delete_topic(struct stage *s)
@@ -131,19 +141,40 @@ static const struct trash_item *find_item(struct stage *s, struct arena *mem)
 	return items;
 }
 
-static bool stage_holder(struct stage *s, struct arena *mem, const struct trash_holder *h)
+/* NULL: no response, or an error. */
+static const Weir__TrashEntries *try_staging(struct stage *s, struct arena *mem,
+					     const struct trash_holder *h)
 {
 	Weir__TrashStage one = WEIR__TRASH_STAGE__INIT, *all[] = { &one };
 	Weir__TrashRequest m = WEIR__TRASH_REQUEST__INIT;
-	const Weir__TrashEntries *staged;
 
 	one.topic_id = uuid_bytes(&s->topic->id);
 	one.directories = h->directories;
 	one.n_directories = h->n_directories;
 	m.stage = all;
 	m.n_stage = 1;
-	staged = ask_trash(s, mem, h->broker - 1, &m);
+	return try_trash(s, mem, h->broker - 1, &m);
+}
+
+static bool stage_holder(struct stage *s, struct arena *mem, const struct trash_holder *h)
+{
+	const Weir__TrashEntries *staged = try_staging(s, mem, h);
+
+	expect(s, staged != NULL, "a response about the trash");
 	return staged->n_entries == 1 && staged->entries[0]->end >= h->end_min;
+}
+
+void begin_undelete(struct stage *s, void (*before_staging)(struct stage *))
+{
+	struct trash_partition_plan plan;
+	struct arena mem;
+
+	arena_init(&mem, SIZE_MAX);
+	plan = trash_plan_partition(&mem, find_item(s, &mem), 0, s->cluster->decided);
+	before_staging(s);
+	for (int32_t i = 0; i < plan.n_holders; i++)
+		(void)try_staging(s, &mem, &plan.holders[i]);
+	arena_fini(&mem);
 }
 
 static void create_restored(struct stage *s, struct arena *mem, const struct trash_item *item,
@@ -155,6 +186,7 @@ static void create_restored(struct stage *s, struct arena *mem, const struct tra
 	Weir__CreateTopics create = WEIR__CREATE_TOPICS__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
 	const Weir__TrashEntry *e = item->newest;
+	const Weir__Response *response;
 
 	replicas.id = replica_ids->v;
 	replicas.n_id = (size_t)replica_ids->n;
@@ -178,7 +210,8 @@ static void create_restored(struct stage *s, struct arena *mem, const struct tra
 	create.n_topics = topic.n_assignments = restored.n_holders = 1;
 	request.body_case = WEIR__REQUEST__BODY_CREATE_TOPICS;
 	request.create_topics = &create;
-	expect(s, ask(s, mem, holder_ids->v[0] - 1, &request)->topics->topics[0]->code == KERR_NONE,
+	response = try_request(s, mem, holder_ids->v[0] - 1, &request);
+	expect(s, response && response->topics->topics[0]->code == KERR_NONE,
 	       "the topic to be restored");
 }
 
