@@ -216,6 +216,12 @@ static void stop_partition(struct mirror_partition *mp)
 		  F_Z("partition", mp->partition->dir_name), F_Z("reason", reason));
 }
 
+static void stop_at_narrow_gap(struct mirror_partition *mp)
+{
+	copier_note_narrow_gap(&mp->copier, producers_first_open(&mp->partition->producers));
+	stop_partition(mp);
+}
+
 static void skip_offsets(struct mirror_partition *mp)
 {
 	struct copy_view before = fetch_make_view(mp), after;
@@ -224,6 +230,10 @@ static void skip_offsets(struct mirror_partition *mp)
 
 	if (!mp->partition)
 		return;
+	if (result == MIRRORED_NARROW_GAP) {
+		stop_at_narrow_gap(mp);
+		return;
+	}
 	if (result == MIRRORED_OK || mp->partition->discarding.is_cutting)
 		log_warn_if(
 			!before.is_new, "mirror", "the copy continues after offsets that it lacks",
@@ -271,6 +281,8 @@ static bool append_records(struct mirror_partition *mp, struct str records)
 		raise_epoch(mp, done.epoch);
 	else if (done.result == MIRRORED_INVALID)
 		refuse_batch(mp, records, done.text);
+	else if (done.result == MIRRORED_NARROW_GAP)
+		stop_at_narrow_gap(mp);
 	else if (done.result != MIRRORED_OK)
 		wait_for_log(mp, done.result);
 	if (mp->queued.p)

@@ -313,6 +313,43 @@ def a_transaction_whose_end_lies_in_an_accepted_gap_is_aborted():
 
 
 @test
+def a_gap_with_fewer_offsets_than_open_transactions_leaves_none_open():
+    """The gap has one offset: the last marker of one of two producers."""
+    topics = {"t": [b"more"], "t-empty": []}
+    for flags in (), ("--follow-deletions",):
+        with mirror.pair(1, 1) as (source, c):
+            for topic in topics:
+                source.create(topic, rf=1)
+                append(source, make_batch([b"first"]), topic)
+            writers = [begin_transaction(source, name, b"aborted") for name in ("x", "y")]
+            for writer in writers:
+                send_ok(writer, "t-empty", b"aborted")
+            start_mirror(source, c, *flags)
+            for topic in topics:
+                wait_range(c, 0, 3, topic)
+            c.weir("mirror", "pause", "m")
+            writers[1].abort_transaction(60)
+            for topic, more in topics.items():
+                wait_range(source, 0, 4, topic)
+                if more:
+                    append(source, make_batch(more), topic)
+                expect_eq(delete_records(source, 4, topic), 0, "DeleteRecords")
+            plans = []
+
+            def has_continued():
+                plans.append(c.weir("mirror", "resume", "m", "--yes", "--no-wait", check=False).stdout)
+                return all(get_range(c, topic)[1] == 4 + len(more) for topic, more in topics.items())
+            wait_for(has_continued, 60, "the copies to continue behind their gaps")
+            writers[0].abort_transaction(60)
+            for topic, more in topics.items():
+                wait_range(source, 4, 5 + len(more), topic)
+                append(source, make_batch([b"last"]), topic)
+                wait_for(lambda: list_offset(c, -1, topic, isolation_level=1)["offset"] == 6 + len(more), 60, f"no open transaction in {topic}")
+                expect_eq([v for v in read_committed(c, b"last", topic) if v != b"first"], more + [b"last"], topic)
+            expect(flags or "moved to the trash" in "".join(plans), f"resume names the records that make room: {plans}")
+
+
+@test
 def every_replica_of_an_old_source_sets_its_last_records_aside_once():
     with mirror.pair(3, 1) as (old, new):
         old.create("t", rf=3)

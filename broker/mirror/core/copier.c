@@ -188,6 +188,7 @@ static enum copier_action stop_copying(struct copier *c, enum mirror_partition_s
 {
 	c->phase = COPIER_STOPPED;
 	c->verdict = verdict;
+	c->is_gap_narrow = false;
 	c->wait = COPIER_WAITS_NOT;
 	return COPIER_STOP;
 }
@@ -523,4 +524,11 @@ void copier_note_refusal(struct copier *c, struct str records)
 	c->is_old_format =
 		records.n > MAGIC_AT && (records.at[MAGIC_AT] == 0 || records.at[MAGIC_AT] == 1);
 	(void)stop_copying(c, MIRROR_PARTITION_INVALID);
+}
+
+void copier_note_narrow_gap(struct copier *c, int64_t first_open)
+{
+	(void)stop_copying(c, MIRROR_PARTITION_DIVERGED);
+	c->is_gap_narrow = true;
+	c->diverged_at = first_open;
 }

@@ -89,6 +89,7 @@ struct copier {
 	int64_t equal_end, differs_from;
 	bool is_bisecting;
 	int64_t diverged_at; /* with DIVERGED */
+	bool is_gap_narrow;  /* with DIVERGED: see copier_note_narrow_gap */
 	int64_t hole_end;    /* the log ends in missing offsets while this is its end */
 	bool is_old_format;  /* with INVALID */
 
@@ -131,6 +132,10 @@ void copier_note_append(struct copier *, const struct copy_view *, int64_t bytes
 void copier_note_skip(struct copier *, const struct copy_view *);
 /* The log refused the next batch of `records`: the copier stops. */
 void copier_note_refusal(struct copier *, struct str records);
+/* A gap has fewer offsets than transactions are open before it: the copier stops, and proposes to
+ * truncate at the first of them.  That leaves room, because each transaction that is open there
+ * frees the offset of its marker.  No read_committed consumer has read further. */
+void copier_note_narrow_gap(struct copier *, int64_t first_open);
 /* Up to where the log may follow the source's log start now; at most its start if not at all. */
 int64_t copier_get_trim(const struct copier *, const struct copy_view *);
 

@@ -138,6 +138,13 @@ static void explain_divergence(const struct copier *c, const struct copy_view *v
 			       "tiers: weir mirror resume %s moves its later records to the trash, "
 			       "and copies again all that the source still has",
 			       from, v->local_start - 1, mirror);
+	else if (c->is_gap_narrow)
+		(void)snprintf(out, cap,
+			       "the source deleted records that may have ended the copy's open "
+			       "transactions, and the gap has too few offsets to abort them: weir "
+			       "mirror resume %s widens it by moving the records from offset "
+			       "%" PRId64 " on to the trash",
+			       mirror, from);
 	else
 		(void)snprintf(out, cap,
 			       "the source no longer has the records that the copy has from offset "

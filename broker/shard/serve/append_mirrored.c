@@ -42,6 +42,12 @@ static bool is_log_empty(const struct partition *p)
 	return plog_start(p->log) == plog_end(p->log);
 }
 
+/* In neither tier. */
+static bool has_no_records(const struct partition *p)
+{
+	return is_log_empty(p) && partition_get_start(p) == plog_end(p->log);
+}
+
 int64_t mirrored_get_position(const struct partition *p)
 {
 	return i64_max(p->replica.log_end, p->copy.skipped_to);
@@ -86,24 +92,29 @@ static enum err write_abort(struct partition *p, const struct producer_entry *e)
 	return err;
 }
 
-/* The markers take offsets below `limit`.  Entries with an open transaction are never removed, so
- * the rows stay valid. */
-static enum err abort_open(struct partition *p, int64_t limit)
+/* The markers take offsets below `limit`.  If there are too few, none is written: any of the
+ * transactions may have ended in the gap, and would then stay open for ever, or be committed with
+ * its producer's next one.
+ *
+ * Entries with an open transaction are never removed, so the rows stay valid. */
+static enum mirrored_result abort_open(struct partition *p, int64_t limit)
 {
 	const struct producer_entry **rows;
 	int32_t n = 0;
+	bool has_room;
 	enum err e = partition_know_producers(p);
 
-	if (e || producers_first_open(&p->producers) < 0)
-		return e;
+	if (e || producers_first_open(&p->producers) < 0 || limit <= plog_end(p->log))
+		return judge_error(p, e);
 	rows = mem_alloc(sizeof(*rows) * (size_t)(producers_count(&p->producers) + 1));
 	MAP_FOR (slot, &p->producers.by_id)
 		if (((const struct producer_entry *)slot->value)->txn_first_offset >= 0)
 			rows[n++] = slot->value;
-	for (int32_t i = 0; !e && i < n && plog_end(p->log) < limit; i++)
+	has_room = n <= limit - plog_end(p->log);
+	for (int32_t i = 0; has_room && !e && i < n; i++)
 		e = write_abort(p, rows[i]);
 	mem_free(rows);
-	return e;
+	return has_room ? judge_error(p, e) : MIRRORED_NARROW_GAP;
 }
 
 /* ---- the source's batches -------------------------------------------------------------------- */
@@ -142,13 +153,15 @@ static enum mirrored_result write_group(struct partition *p, const struct group 
 					struct mirrored_append *out)
 {
 	int64_t end = plog_end(p->log), first = g->v[0].view.base_offset;
-	enum err e = end < p->copy.skipped_to ? abort_open(p, first) : ERR_OK;
+	enum mirrored_result result = end < p->copy.skipped_to ? abort_open(p, first) : MIRRORED_OK;
+	enum err e;
 
-	if (!e && first < end)
+	/* A log that was emptied after the skip can restart, which ends its transactions. */
+	if (result == MIRRORED_NARROW_GAP ? has_no_records(p) : !result && first < end)
 		return restart_empty_log(p, first, &g->v[0].view);
-	if (!e)
-		e = partition_write_new(p, g->v, g->n);
-	if (e)
+	if (result)
+		return result;
+	if ((e = partition_write_new(p, g->v, g->n)))
 		return judge_error(p, e);
 	copy_window_add(&p->copy.window, p->replica.high_watermark, end, g->bytes);
 	out->bytes += g->bytes;
@@ -221,21 +234,20 @@ enum mirrored_result mirrored_skip_to(struct partition *p, int64_t source_log_st
 				      int64_t source_end)
 {
 	enum mirrored_result room = mirrored_check_room(p);
-	enum err e;
 
 	if (room != MIRRORED_OK || source_log_start <= plog_end(p->log))
 		return room;
 	if (source_log_start > INT64_MAX - INT32_MAX)
 		return MIRRORED_INVALID;
-	if (is_log_empty(p) && partition_get_start(p) == plog_end(p->log)) /* in both tiers */
+	if (has_no_records(p))
 		return restart_empty_log(p, source_log_start, NULL);
 	if (source_end != source_log_start) {
 		p->copy.skipped_to = source_log_start;
 		return MIRRORED_OK;
 	}
-	if (!(e = abort_open(p, source_end)) && plog_end(p->log) < source_end)
-		e = partition_write_empty_batch(p, source_end - 1);
-	return judge_error(p, e);
+	if ((room = abort_open(p, source_end)) || plog_end(p->log) == source_end)
+		return room;
+	return judge_error(p, partition_write_empty_batch(p, source_end - 1));
 }
 
 enum mirrored_result mirrored_trim(struct partition *p, int64_t source_log_start)
@@ -284,7 +296,7 @@ mirrored_abort_open(struct partition *p,
 	if (!partition_is_leader(p) || p->mirroring.is_copy ||
 	    p->copy.topic_state != WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILING_OVER)
 		return MIRRORED_BUSY;
-	if ((result = judge_error(p, abort_open(p, INT64_MAX))))
+	if ((result = abort_open(p, INT64_MAX)))
 		return result;
 	for (int32_t i = find_failover_aborts(p); i < p->aborted.n; i++)
 		each(arg, p->aborted.v[i].producer_id, p->aborted.v[i].first_offset);

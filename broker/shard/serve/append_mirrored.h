@@ -15,6 +15,7 @@ enum mirrored_result {
 	MIRRORED_FULL,        /* this disk or a required follower's: retry */
 	MIRRORED_NEEDS_EPOCH, /* the controller must first raise the leader epoch above `epoch` */
 	MIRRORED_INVALID,     /* a batch is damaged, too large, or of an old format: see `text` */
+	MIRRORED_NARROW_GAP,  /* it has too few offsets to abort all open transactions */
 	MIRRORED_OFFLINE,     /* the partition has failed, and its listeners were notified */
 };
 struct mirrored_append {
@@ -43,10 +44,9 @@ enum mirrored_result mirrored_skip_to(struct partition *, int64_t source_log_sta
 enum mirrored_result mirrored_trim(struct partition *, int64_t source_log_start);
 /* Failover, once the partition is no copy any more: appends an abort marker for each open
  * transaction.  With MIRRORED_OK it has reported all that were aborted so, by any leader. */
-enum mirrored_result mirrored_abort_open(struct partition *,
-					 void (*each)(void *arg, int64_t producer_id,
-						      int64_t first_offset),
-					 void *arg);
+enum mirrored_result
+mirrored_abort_open(struct partition *,
+		    void (*each)(void *arg, int64_t producer_id, int64_t first_offset), void *arg);
 /* It leads, every in-sync replica has the whole log, and no transaction is open. */
 bool mirrored_is_settled(const struct partition *);
 /* Of the producers that the partition remembers, without restored ones; -1: none. */

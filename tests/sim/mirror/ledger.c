@@ -181,7 +181,6 @@ static void check_batch(void *arg, const struct batch *b)
 		at->epoch = -1;
 		return;
 	}
-	ledger_of(l)->has_full_gap |= at->epoch < 0 && at->batch_end == b->base_offset;
 	if (l->kind != COMPACTED && at->batch_end >= 0 && at->batch_end < b->base_offset &&
 	    c->p->replica.log_start < b->base_offset)
 		check_gap(c, b);

@@ -246,11 +246,29 @@ static void take_status(void *arg, const void *response)
 			}
 }
 
+static int count_open_transactions(const struct partition *p)
+{
+	int n = 0;
+
+	MAP_FOR (slot, &p->producers.by_id)
+		n += ((const struct producer_entry *)slot->value)->txn_first_offset >= 0;
+	return n;
+}
+
+/* A gap has at least one offset, so it is too narrow only for several transactions. */
+static bool is_at_narrow_gap(const struct site_log *l, const copy_status *s)
+{
+	const struct partition *p = site_log_leader(l);
+
+	return p && p->mirroring.gap_end > s->log_end && count_open_transactions(p) > 1 &&
+	       s->truncate_offset == producers_first_open(&p->producers);
+}
+
 static void check_stop(const struct site_log *l, const copy_status *s)
 {
 	const struct sites *all = l->site->sites;
 
-	if (s->state == MIRROR_PARTITION_DIVERGED && l->kind != UNCLEAN)
+	if (s->state == MIRROR_PARTITION_DIVERGED && l->kind != UNCLEAN && !is_at_narrow_gap(l, s))
 		site_log_fail(l, "it has stopped as diverged at %lld, but the source lost nothing",
 			      (long long)s->truncate_offset);
 	if (s->state == MIRROR_PARTITION_GAP && s->gap_end > all->ledger[l->index].trimmed_to)

@@ -75,8 +75,6 @@ static void check_batch(const struct site_log *l, const struct fetch_response_pa
 		return;
 	}
 	p->has_returned = true;
-	if (l->site->sites->ledger[l->index].has_full_gap)
-		return;
 	record_walk_init(&walk, b, b->at + BATCH_HEADER_BYTES,
 			 (size_t)(b->size - BATCH_HEADER_BYTES));
 	while (record_walk_next(&walk, &record))

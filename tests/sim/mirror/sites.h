@@ -77,11 +77,10 @@ struct entry { /* a record that was committed; after an unclean election an offs
 	uint32_t crc;
 	uint64_t value, hash;
 };
-struct ledger { /* of one partition, for both sites */
+struct ledger {            /* of one partition, for both sites */
 	struct entry **at; /* by offset */
 	int64_t cap;
 	int64_t trimmed_to; /* the highest log start of any replica that is no copy */
-	bool has_full_gap;  /* it may have had too few offsets to abort every open transaction */
 };
 struct commit {
 	const struct site *site;
@@ -115,7 +114,7 @@ void site_add_client(struct site *, struct client *, const char *name);
 void site_create_topic(struct site *, int kind);
 bool site_is_writable(const struct site *, int kind);
 const struct image_partition *site_log_decided(const struct site_log *); /* or NULL */
-struct partition *site_log_leader(const struct site_log *);             /* or NULL */
+struct partition *site_log_leader(const struct site_log *);              /* or NULL */
 struct site_log *site_log_other(const struct site_log *);
 no_return void site_log_fail(const struct site_log *, const char *fmt, ...) printf_like(2, 3);
 

@@ -6,7 +6,7 @@ mutant the_sources_producer_ids_outlive_a_switch broker/core/partition/producer.
 	's/if \(p->copied_end == 0 \|\| p->is_past_copy/if (true || p->is_past_copy/'
 by 'scene/a_failover_aborts_open_transactions mirror'
 mutant a_failover_leaves_transactions_open broker/shard/serve/append_mirrored.c \
-	's/abort_open\(p, INT64_MAX\)/ERR_OK/; s/producers_first_open\(&p->producers\) >= 0\)/false)/'
+	's/abort_open\(p, INT64_MAX\)/MIRRORED_OK/; s/producers_first_open\(&p->producers\) >= 0\)/false)/'
 by 'scene/the_source_trims_records_that_were_not_copied mirror'
 mutant a_transaction_stays_open_across_a_gap broker/shard/serve/append_mirrored.c \
 	's/end < p->copy\.skipped_to \? abort_open/false ? abort_open/'

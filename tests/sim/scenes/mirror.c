@@ -148,6 +148,24 @@ static void the_source_trims_records_that_were_not_copied(struct stage *s)
 	sites_close(all);
 }
 
+/* The gap has at most one offset, and most often two transactions are open before it. */
+static void a_gap_is_too_narrow_for_the_open_transactions(struct stage *s)
+{
+	struct sites *all = open_mirror(s, (struct site_options){ 0 });
+	struct site_log *copy = hold_transaction(all), *source = site_log_other(copy);
+	int64_t end;
+
+	operator_order(all->copy, ORDER(PAUSE));
+	pass_ms(s, 300);
+	end = end_of(copy);
+	all->source->holds_transactions = false;
+	WAIT_UNTIL(all, end_of(source) > end + 20);
+	operator_trim(source, end + 1);
+	operator_order(all->copy, ORDER(RESUME));
+	operator_verify(all);
+	sites_close(all);
+}
+
 /* The old leader alone has copied the records that its successor then skips. */
 static void a_replica_returns_with_records_of_an_accepted_gap(struct stage *s)
 {
@@ -404,6 +422,7 @@ const struct scene mirror_scenes[] = {
 	SCENE(a_source_diverges_while_the_mirror_is_paused),
 	SCENE(a_lagging_source_leader_is_no_divergence),
 	SCENE(the_source_trims_records_that_were_not_copied),
+	SCENE(a_gap_is_too_narrow_for_the_open_transactions),
 	SCENE(a_replica_returns_with_records_of_an_accepted_gap),
 	SCENE(a_copy_begins_inside_a_batch),
 	SCENE(an_idle_copy_follows_the_sources_log_start),
