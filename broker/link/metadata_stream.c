@@ -16,7 +16,6 @@
 #include "broker/link/link_priv.h"
 #include "common/base/log.h"
 
-#define RECOVERY_EPOCHS 1000 /* every version of `weir quorum recover` skips at least so many */
 #define HOLD_WINDOW_US 1000000
 #define HOLD_US_MAX 250000 /* in one window */
 
@@ -72,7 +71,7 @@ static bool is_implausible(const struct ctllink *l, const struct image *im)
 {
 	return history_epochs_go_back(l->image, im) ||
 	       (l->behind_logged_us > 0 &&
-		im->controller_epoch < l->image->controller_epoch + RECOVERY_EPOCHS);
+		im->controller_epoch < l->image->controller_epoch + HISTORY_RECOVERY_EPOCHS);
 }
 
 /* An adoption raises Kafka's epoch as a recovery does, and each run of Kafka has a new epoch.
@@ -82,7 +81,7 @@ static bool predates_adoption(const struct seen *seen, const struct image *im)
 	const struct history *h = &im->history;
 	int64_t first_epoch = h->n_terms > 0 ? h->terms[0].epoch : im->controller_epoch;
 
-	return first_epoch <= seen->kafka_epoch + RECOVERY_EPOCHS;
+	return first_epoch <= seen->kafka_epoch + HISTORY_RECOVERY_EPOCHS;
 }
 
 /* A controller of this version has made the same check; an older one has not. */

@@ -8,6 +8,7 @@
 #include "broker/share/dead_letters.h"
 #include "broker/share/leader.h"
 #include "common/base/log.h"
+#include "common/meta/history.h"
 
 #define RETRY_MS 100
 #define RETRY_DOUBLINGS_MAX 4
@@ -127,22 +128,33 @@ static enum err resolve_start(struct share_leader *l, int64_t *start)
 	return e;
 }
 
+/* Kafka's leaders may store progress under an older epoch, and a reset under epoch 0.  The records
+ * of a former copy have the source's epochs. */
+static bool has_only_own_epochs(const struct partition *p)
+{
+	return p->shard->image->controller_epoch < HISTORY_RECOVERY_EPOCHS &&
+	       !p->mirroring.was_copy;
+}
+
 /* A leader's disk may have been rolled back without a trace, so that there is no cut.  Returns
- * where the stored state's epoch ends if our own records follow it, or -1.  Other epochs prove
- * nothing: a reset stores that of the newest cut, Kafka's leaders may keep an older one, and the
- * records of a copy have the source's. */
+ * where the stored state's epoch ends, or -1 if that proves nothing: a reset stores the epoch of
+ * the newest cut, and an epoch that may not be Weir's counts only if our own records follow it. */
 static int64_t find_former_end(const struct share_leader *l)
 {
 	const struct partition *p = l->partition;
+	const struct log_cuts *cuts = &get_metadata(l)->cuts;
+	bool is_after_cuts = l->former_epoch > log_cuts_get_epoch(cuts);
 	int64_t end;
 
-	if (l->former_epoch <= log_cuts_get_epoch(&get_metadata(l)->cuts) || p->mirroring.is_copy)
+	if (l->former_epoch < 0 || l->former_epoch >= p->replica.leader_epoch ||
+	    p->mirroring.is_copy)
 		return -1;
-	end = partition_find_epoch_end(p, p->replica.leader_epoch - 1).start_offset;
-	return end < p->replica.log_end &&
-			       end == partition_find_epoch_end(p, l->former_epoch).start_offset
-		       ? end
-		       : -1;
+	end = partition_find_epoch_end(p, l->former_epoch).start_offset;
+	if (has_only_own_epochs(p))
+		return is_after_cuts || cuts->n == 0 ? end : -1;
+	if (end != partition_find_epoch_end(p, p->replica.leader_epoch - 1).start_offset)
+		return -1;
+	return is_after_cuts ? end : -1;
 }
 
 /* Returns the offset from which the log may have other records than the stored state knows.

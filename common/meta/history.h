@@ -15,6 +15,8 @@
 #include "common/base/arena.h"
 
 #define HISTORY_TERMS_MAX 64
+/* Every release skips at least so many controller epochs in a recovery, or an adoption. */
+#define HISTORY_RECOVERY_EPOCHS 1000
 
 struct image;
 

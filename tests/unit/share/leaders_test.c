@@ -91,7 +91,7 @@ static void begin_behind_cut(const struct image_partition *metadata)
 
 static void end_behind_cut(void)
 {
-	EXPECT(r.stored.start_offset == 4 && r.stored.leader_epoch == 2);
+	EXPECT(r.stored.start_offset == 4 && r.stored.leader_epoch == r.p.replica.leader_epoch);
 	end();
 	meta_rows_put(r.image.topics);
 	meta_rows_put(r.image.topics_by_id);
@@ -110,6 +110,54 @@ TEST(after_an_unclean_election_the_group_goes_back_to_the_truncation)
 TEST(after_a_rollback_without_a_trace_the_group_goes_back_to_the_end_of_its_epoch)
 {
 	begin_behind_cut(&(struct image_partition){ .leader_epoch = 2 });
+	r.stored.leader_epoch = 1;
+	EXPECT_Z(complete(send_fetch("ann", 3)), "4-6:1");
+	end_behind_cut();
+}
+
+/* The group sat out the epoch in which the lost offsets were written again. */
+TEST(a_rollback_without_a_trace_is_found_after_further_elections)
+{
+	for (int32_t stored_epoch = 0; stored_epoch <= 1; stored_epoch++) {
+		begin();
+		epoch_cache_truncate_end(&r.p.epochs, 0);
+		elect(stored_epoch);
+		append(4);
+		elect(2);
+		append(10);
+		elect(3);
+		reset_stored(1, 9);
+		r.stored.leader_epoch = stored_epoch;
+		EXPECT_Z(complete(send_fetch("ann", 3)), "4-6:1");
+		end();
+	}
+}
+
+TEST(a_rollback_is_found_if_the_log_grows_during_the_load)
+{
+	struct request *fetch;
+
+	begin();
+	append(4);
+	elect(2);
+	reset_stored(1, 9);
+	r.stored.leader_epoch = 1;
+	fetch = send_fetch("ann", 3);
+	finish_op(KERR_NONE); /* the summary */
+	append(10);
+	EXPECT_Z(complete(fetch), "4-6:1");
+	end();
+}
+
+/* Each new leader has recorded its cut, and the group has sat out the first one's epoch. */
+TEST(after_two_unclean_elections_the_group_goes_back_to_the_lower_cut)
+{
+	struct image_partition metadata = { .leader_epoch = 3, .loss_epoch = 3 };
+
+	log_cuts_add(&metadata.cuts, 2, 4, 0);
+	log_cuts_add(&metadata.cuts, 3, 14, 0);
+	begin_behind_cut(&metadata);
+	elect(3);
 	r.stored.leader_epoch = 1;
 	EXPECT_Z(complete(send_fetch("ann", 3)), "4-6:1");
 	end_behind_cut();
@@ -136,6 +184,7 @@ TEST(a_reset_during_an_inspection_is_not_taken_for_a_rollback)
 TEST(progress_in_the_epochs_of_other_leaders_is_kept)
 {
 	begin();
+	r.image.controller_epoch = HISTORY_RECOVERY_EPOCHS + 1;
 	append(4);
 	elect(2);
 	append(6);
