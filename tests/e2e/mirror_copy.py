@@ -336,7 +336,7 @@ def a_gap_with_fewer_offsets_than_open_transactions_leaves_none_open():
                 expect_eq(delete_records(source, 4, topic), 0, "DeleteRecords")
             plans = []
 
-            def has_continued():
+            def has_continued(plans=plans):
                 plans.append(c.weir("mirror", "resume", "m", "--yes", "--no-wait", check=False).stdout)
                 return all(get_range(c, topic)[1] == 4 + len(more) for topic, more in topics.items())
             wait_for(has_continued, 60, "the copies to continue behind their gaps")
@@ -344,7 +344,8 @@ def a_gap_with_fewer_offsets_than_open_transactions_leaves_none_open():
             for topic, more in topics.items():
                 wait_range(source, 4, 5 + len(more), topic)
                 append(source, make_batch([b"last"]), topic)
-                wait_for(lambda: list_offset(c, -1, topic, isolation_level=1)["offset"] == 6 + len(more), 60, f"no open transaction in {topic}")
+                wait_for(lambda t=topic, more=more: list_offset(c, -1, t, isolation_level=1)["offset"] == 6 + len(more),
+                         60, f"no open transaction in {topic}")
                 expect_eq([v for v in read_committed(c, b"last", topic) if v != b"first"], more + [b"last"], topic)
             expect(flags or "moved to the trash" in "".join(plans), f"resume names the records that make room: {plans}")
 
