@@ -37,7 +37,7 @@ by scene/a_reset_meets_a_loaded_share_partition
 mutant a_new_session_gets_the_state_before_a_reset broker/share/leaders.c \
 	's/u->check = leader_request_check\(l\);/u->check = 1;/' \
 	broker/share/leader.h 's/CHECK_INTERVAL_MS 5000/CHECK_INTERVAL_MS 60000/'
-by scene/a_late_write_rewinds_nothing
+by unit/share/leaders_test
 mutant a_clean_election_rewinds_a_share_group broker/share/leader_state.c \
 	's/ && now->loss_epoch > known_epoch//'
 by scene/a_renewed_lock_outlasts_the_first
