@@ -22,6 +22,7 @@
 #include "broker/client/request_meter.h"
 #include "broker/authn/authn.h"
 #include "broker/client/authz.h"
+#include "broker/shard/serve/pinned_files.h"
 #include "common/base/log.h"
 #include "common/base/text.h"
 #include "common/env/tls.h"
@@ -229,12 +230,19 @@ static void on_down(void *arg, struct conn *conn, enum err why)
 	client_free(c);
 }
 
+static void release_pinned_files(struct client *c)
+{
+	pinned_files_add(c->home->shard->broker, -c->n_pinned_files);
+	c->n_pinned_files = 0;
+}
+
 /* The connection is gone already.  Running requests go on without a client. */
 static void client_free(struct client *c)
 {
 	struct req *q;
 
 	request_meter_end_send(c, false);
+	release_pinned_files(c);
 	if (c->farewell)
 		c->farewell(c, c->farewell_arg);
 	client_limits_leave(c->home->shard->broker->limits, c);
@@ -646,6 +654,7 @@ static void on_drained(void *arg, struct conn *conn)
 
 	(void)conn;
 	request_meter_end_send(c, false);
+	release_pinned_files(c);
 	if (!c->is_clogged)
 		return;
 	c->is_clogged = false;

@@ -73,6 +73,7 @@ struct client {
 	int64_t bytes;
 	int64_t reserved_bytes; /* of the frame that is arriving; counted in home->bytes */
 	int64_t heavy_until_ms; /* it writes faster than a disk; 0: it never did */
+	int64_t n_pinned_files; /* by its output, until the kernel has all of it */
 	bool is_pumping, is_paused;
 	bool awaits_memory;         /* for a large frame */
 	bool is_clogged;            /* too much output unsent */

@@ -2,6 +2,7 @@
 #include "broker/client/client.h"
 #include "broker/authn/authn.h"
 #include "broker/client/authz.h"
+#include "broker/shard/serve/pinned_files.h"
 #include "common/base/log.h"
 #include "kafka/apis.h"
 
@@ -90,5 +91,7 @@ void client_send(struct req *q, struct writer *w)
 	if (end > at)
 		v[n++] = (struct span){ .buf = buf_get(b), .at = at, .n = end - at };
 	buf_put(b);
+	c->n_pinned_files += w->n_splices;
+	pinned_files_add(c->home->shard->broker, w->n_splices);
 	c->home->shard->env->peers->send(c->conn, v, n);
 }

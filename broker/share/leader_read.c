@@ -7,6 +7,7 @@
 #include "broker/log/holes.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/serve/pinned_files.h"
 #include "broker/shard/tier/remote_read.h"
 #include "broker/share/leader.h"
 
@@ -119,6 +120,8 @@ static struct plog_read *add_span(struct scan *s, const struct log_walk *walk)
 						     .first_offset = walk->batch.base_offset,
 						     .cached_us = s->chunk.cached_us,
 						     .disk = s->chunk.disk };
+	op->pinned_in = s->leader->home->shard->broker;
+	pinned_files_add(op->pinned_in, 1);
 	return &op->spans[op->n_spans++];
 }
 
@@ -133,6 +136,11 @@ static bool take_batch(struct scan *s, const struct log_walk *walk)
 
 	if (!span && s->op->n_spans == SPANS_MAX)
 		return false;
+	if (!span && atomic_load(&budget->has_records) &&
+	    !pinned_files_has_room(s->leader->home->shard, false)) {
+		atomic_store(&budget->bytes, 0);
+		return false;
+	}
 	granted = claim_records(budget, last - s->acquisition.position + 1);
 	if (granted > 0 && claim_bytes(budget, bytes)) {
 		taken = acquisition_take(&s->acquisition, last, granted);

@@ -6,12 +6,14 @@
 
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
+#include "broker/shard/serve/pinned_files.h"
 #include "broker/share/leader.h"
 
 void share_op_release(struct share_op *op)
 {
 	for (int32_t i = 0; i < op->n_spans; i++)
 		file_put(op->spans[i].file);
+	pinned_files_add(op->pinned_in, -op->n_spans);
 	mem_free(op->spans);
 	mem_free(op->acquired);
 	op->spans = NULL;

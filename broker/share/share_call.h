@@ -31,6 +31,7 @@ struct share_op {
 	/* SHARE_ACQUIRE; share_op_release frees them.  The spans hold whole batches, in order. */
 	struct acquired_range *acquired;
 	struct plog_read *spans;
+	struct broker *pinned_in; /* has counted the spans (pinned_files.h) */
 	int32_t n_acquired, n_spans;
 	bool has_store_error; /* it is reported after the wait, because clients retry at once */
 	bool must_confirm; /* the records may be sent only after a SHARE_CONFIRM */

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 """many.py - more partitions than file descriptors: each is written and read, changes its leader, and goes."""
+import contextlib
 import os
 import resource
+import select
 import socket
 import struct
 import subprocess
@@ -13,6 +15,8 @@ from confluent_kafka import Consumer, TopicPartition
 
 from lib.clients import Outcome, producer, send_ok
 from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
+from lib.msg import Line
+from lib.share_consumer import SHARE_CONF, Session, ShareConsumer, configure_group
 
 LIMIT, PARTITIONS = 128, 150
 API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
@@ -21,6 +25,14 @@ API_VERSIONS = struct.pack(">ihhih", 10, 18, 0, 1, -1)
 def limit_files(c, n=LIMIT):
     for node in c.brokers.values():
         resource.prlimit(node["pid"], resource.RLIMIT_NOFILE, (n, n))
+
+
+def start_with_limit(c):
+    """Starts the nodes that are down."""
+    subprocess.run(["sh", "-c", f"ulimit -n {LIMIT}; exec \"$@\"", "sh", WEIR, "local", "up", "--dir", c.dir],
+                   check=True, stdout=subprocess.DEVNULL, timeout=120)
+    c.refresh()
+    c.weir("cluster", "health", "--until-healthy", "60s", timeout=70)
 
 
 def write_each(c, value):
@@ -65,16 +77,80 @@ def more_partitions_than_descriptors():
             read_each(c, turn)
         c.kill(2)
         write_each(c, b"3")
-        subprocess.run(["sh", "-c", f"ulimit -n {LIMIT}; exec \"$@\"", "sh", WEIR, "local", "up", "--dir", c.dir],
-                       check=True, stdout=subprocess.DEVNULL, timeout=120)
-        c.refresh()
-        c.weir("cluster", "health", "--until-healthy", "60s", timeout=70)
+        start_with_limit(c)
         write_each(c, b"4")
         read_each(c, 4)
         c.weir("topics", "delete", "many", "--yes")
         c.weir("topics", "create", "many", "-p", str(PARTITIONS))
         write_each(c, b"5")
         read_each(c, 1)
+
+
+def count_open_segments(c, marker):
+    """Broker 1's descriptors of segments whose path contains the marker."""
+    n, fds = 0, f"/proc/{c.brokers[1]['pid']}/fd"
+    for fd in os.listdir(fds):
+        with contextlib.suppress(FileNotFoundError):
+            path = os.readlink(f"{fds}/{fd}")
+            n += marker in path and ".log" in path
+    return n
+
+
+def send_fetch(line, n_partitions, **fields):
+    partitions = [{"partition": i, "partition_max_bytes": 1 << 20} for i in range(n_partitions)]
+    line.send("Fetch", 12, topics=[{"topic": "many", "partitions": partitions}], **fields)
+
+
+def receive_records(line):
+    """{partition: its batches}"""
+    partitions = line.receive("Fetch", 12)["responses"][0]["partitions"]
+    return {p["partition_index"]: p["records"] for p in partitions if p["records"]}
+
+
+def wait_for_response(line):
+    wait_for(lambda: select.select([line.socket], [], [], 0)[0], 30, "the first bytes of a response")
+
+
+@test
+def responses_that_wait_or_are_not_read_keep_few_files_open():
+    value = os.urandom(200000)    # the responses exceed the sockets' buffers
+    with Cluster(brokers=1, conf={"num.network.threads": 1, **SHARE_CONF}) as c:
+        c.kill(1)
+        start_with_limit(c)
+        address = c.brokers[1]["address"]
+        c.create("many", partitions=PARTITIONS, rf=1)
+        configure_group(c, "g", share_auto_offset_reset="earliest")
+        with (ShareConsumer(c, "g", "many") as member, Session(address, "g", member.member) as shared,
+              Line(address) as waiting, Line(address) as unread):
+            wait_for(lambda: len(member.assigned) == PARTITIONS, 30, "the whole assignment")
+            shared.fetch(member.assigned, max_wait_ms=500)
+            send_fetch(waiting, PARTITIONS, min_bytes=1 << 30, max_wait_ms=600000)
+            write_each(c, value)
+            send_fetch(unread, PARTITIONS, min_bytes=1, max_wait_ms=600000)
+            wait_for_response(unread)
+            shared.start_fetch(max_wait_ms=600000)
+            wait_for_response(shared)
+            read_each(c, 1)
+            stored = [c.log_bytes(1, "many", i) for i in range(PARTITIONS)]
+
+            c.weir("topics", "delete", "many", "--yes")
+            wait_for(lambda: count_open_segments(c, "/many-") <= LIMIT // 6, 10, "the deleted segments to close")
+            c.create("many", partitions=PARTITIONS, rf=1)
+            write_each(c, value)
+            read_each(c, 1)
+            for line in (waiting, unread):
+                got = receive_records(line)
+                expect(got and all(records == stored[i] for i, records in got.items()), "the records of a late response")
+            expect_eq({r.value for r in shared.finish().records}, {value}, "the records of a late share response")
+            send_fetch(unread, PARTITIONS, min_bytes=1, max_wait_ms=600000)    # it leaves without this response
+            wait_for_response(unread)
+
+        def is_response_complete():
+            send_fetch(line, 24, min_bytes=1, max_wait_ms=500)
+            return len(receive_records(line)) == 24    # needs every pin, and the copies
+        with Line(address) as line:
+            for whose in ("closed connections", "the last response"):
+                wait_for(is_response_complete, 30, f"the files of {whose} to be released")
 
 
 @test

@@ -79,6 +79,7 @@ struct broker {
 	/* when a limit of connections turned a client away last; 0: never */
 	_Atomic int64_t limit_ms;
 	bool is_near_limit; /* of descriptors, and said so; shard 0's */
+	_Atomic int64_t n_pinned_files; /* serve/pinned_files.h */
 	_Atomic int64_t dropped_ms; /* when a partition was dropped last; 0: never */
 	/* The active controller's defaults for new topics; 0: it has not sent them. */
 	_Atomic int32_t default_partitions, default_replication_factor;

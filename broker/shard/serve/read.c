@@ -16,6 +16,7 @@
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/replication/reconcile.h"
 #include "broker/shard/serve/cold_read.h"
+#include "broker/shard/serve/pinned_files.h"
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/space.h"
@@ -26,6 +27,7 @@
 #define CONSUMER_ID (-1)
 #define PRODUCERS_MAX 10000    /* about 1 MB, at most 3 */
 #define COPIED_BYTES_MAX 65536 /* of one call: no queue limit counts these copies */
+#define UNPINNED_BYTES_MAX (2 << 20) /* that one fetch copies instead of pinning files */
 
 static void work(struct call *);
 static void go_back(struct read_call *);
@@ -103,10 +105,7 @@ static void go_back(struct read_call *c)
 
 void read_op_release(struct read_op *op)
 {
-	file_put(op->data.file);
-	op->data = (struct plog_read){ 0 };
-	buf_put(op->cached);
-	op->cached = NULL;
+	read_op_drop_records(op);
 	mem_free(op->aborted);
 	op->aborted = NULL;
 	op->n_aborted = op->n_searched = 0;
@@ -122,6 +121,15 @@ static void count_disk_wait(struct read_call *c, bool has_cold)
 	c->cold_since_us = has_cold ? now_us : 0;
 }
 
+/* True: the lack of room has held records back.  Only one op of a call may fall back on a pin. */
+static bool charge_copy(struct read_call *c, const struct read_op *op)
+{
+	if (!op->must_copy)
+		return false;
+	c->copy_room = op->data.file ? 0 : c->copy_room - op->data.n;
+	return c->copy_room <= 0 || (op->data.n > 0 && op->has_rest);
+}
+
 /* Reads in the order of the request, within the limits of read_limit.c.  When a limit holds records
  * back, waiting for min_bytes would not bring them: the response is due.  So it is with records
  * that the page cache does not keep, and with remote ones, which would pin their cache. */
@@ -132,17 +140,20 @@ static void read_all(struct read_call *c, bool only_woken)
 	bool is_urgent = false, has_cold = false;
 
 	c->producers_room = PRODUCERS_MAX;
+	c->copy_room = UNPINNED_BYTES_MAX / c->call.to->broker->n_shards;
 	for (struct read_op *op = c->ops; op; op = op->next) {
 		if (!only_woken || op->woken) {
 			bool was_cold = op->is_cold;
 
 			read_op_release(op);
 			read_one(c, op, !budget.has_records, budget.is_full ? 0 : budget.left);
+			read_op_keep_records(op, c->call.to, c->copy_room);
 			is_urgent |= op->woken == READ_NEWS && !c->ends_soon;
 			is_urgent |= op->data.cold || (op->is_remote && op->data.n > 0) ||
 				     (c->waits_for_disk && was_cold && !op->is_cold);
 		}
 		op->woken = READ_ASLEEP;
+		is_urgent |= charge_copy(c, op);
 		/* Java retries at once, so an error of the store waits for the fetch's timeout. */
 		is_urgent |= (op->error != KERR_NONE && !op->is_remote) ||
 			     op->diverging.epoch != EPOCH_NONE || op->producers ||
@@ -291,9 +302,13 @@ static void read_records(struct read_call *c, struct read_op *op, struct partiti
 {
 	const struct replica *r = &p->replica;
 	int64_t bound = read_bound(c, p), max = i64_min(op->max_bytes, budget);
-	struct read_range range = { op->offset, bound, max, min_one };
+	struct read_range range;
 	enum err e = ERR_OK;
 
+	op->must_copy = op->offset < bound && !pinned_files_has_room(p->shard, c->replica >= 0);
+	if (op->must_copy)
+		max = i64_min(max, i64_max(c->copy_room, 0));
+	range = (struct read_range){ op->offset, bound, max, min_one };
 	op->has_more = op->has_rest = op->offset < bound;
 	if (op->is_probe || (op->is_full && replica_withholds(r, c->replica)))
 		return;
@@ -337,6 +352,7 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	op->diverging = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
 	op->leader = op->leader_epoch_now = op->preferred_replica = -1;
 	op->has_more = op->has_rest = op->is_cold = op->is_remote = op->is_streamed = false;
+	op->must_copy = false;
 	op->counts = p ? p->counts : NULL;
 	op->overcounted = p ? &p->overcounted[c->replica >= 0] : NULL;
 	op->load = p && c->replica < 0 && partition_is_leader(p) ? &p->load : NULL;

@@ -46,12 +46,14 @@ struct read_op {
 	int32_t preferred_replica; /* the follower from which the consumer should read; -1: none */
 	struct plog_read data; /* a reference to the file, the asker's to put */
 	struct buf *cached; /* has the bytes of `data` instead of a file, or NULL */
+	struct broker *pinned_in; /* has counted the file of `data` (pinned_files.h), or NULL */
 	struct fetch_response_producers *producers; /* heap, likewise; NULL: none */
 	int64_t tombstones_removed_to; /* with has_holes: see reconcile.h */
 	bool has_holes; /* for a follower: offsets may be missing between batches */
 	bool has_more;  /* there are records behind `offset`, whether or not it was given any */
 	bool has_rest;  /* there are records behind `data` */
 	bool is_cold;   /* its records are being loaded, or its log is lent (cold_read.h) */
+	bool must_copy; /* it was read while responses pinned too many files */
 	bool is_remote; /* its records, its wait or its error come from the object store */
 	bool is_streamed; /* a stream carries its records and its high watermark */
 	int64_t granted; /* bytes of `data` that the response has room for */
@@ -101,6 +103,7 @@ struct read_call {
 	int64_t cold_since_us; /* of the last reading; 0: no op was cold */
 	bool waits_for_disk;   /* it returns when a cold op has been read, even without records */
 	int32_t copied_bytes; /* from the tail cache, in all its readings */
+	int64_t copy_room;    /* bytes that its ops with must_copy may still read */
 	int32_t producers_room; /* how many one answer may still tell of */
 	enum read_found found;
 	enum read_stage stage;
@@ -126,6 +129,10 @@ struct read_budget {
 };
 /* Charges the next partition of the response; returns how many of its bytes there is room for. */
 int64_t read_budget_take(struct read_budget *, const struct read_op *);
+/* After a read: copies the records of an op with must_copy, if they fit `room`; else counts their
+ * file as pinned. */
+void read_op_keep_records(struct read_op *, struct shard *, int64_t room);
+void read_op_drop_records(struct read_op *);
 /* Sends a call that is home to its shard again, which shortens each read to `granted`. */
 void read_call_shorten(struct read_call *, void (*done)(struct call *));
 

@@ -6,10 +6,13 @@
  *
  * Each shard applies this rule to its own partitions, so it reads at least what the response will
  * carry.  The requesting shard then applies it to all partitions, and a shard that has read too
- * much shortens its reads in a second call. */
+ * much shortens its reads in a second call.
+ *
+ * The records of a read either pin their file or are copied (pinned_files.h). */
 #include "broker/log/holes.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/serve/cold_read.h"
+#include "broker/shard/serve/pinned_files.h"
 #include "broker/shard/serve/read.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/tier/remote_read.h"
@@ -35,6 +38,41 @@ int64_t read_budget_take(struct read_budget *b, const struct read_op *op)
 	b->n_searched += op->n_searched;
 	b->is_full |= b->has_records && b->n_searched > ABORTED_ROWS_MAX;
 	return n;
+}
+
+/* It does not wait for the disk: a page that was evicted just now leaves the file pinned. */
+static bool copy_records(struct read_op *op, struct shard *s)
+{
+	size_t n = (size_t)op->data.n, got = 0;
+	struct buf *copy = buf_new(s->env->bufs, n);
+
+	if (file_read_cached(op->data.file, copy->at, n, op->data.at, &got) || got < n) {
+		buf_put(copy);
+		return false;
+	}
+	file_put(op->data.file);
+	op->data.file = NULL;
+	op->cached = copy;
+	return true;
+}
+
+void read_op_keep_records(struct read_op *op, struct shard *s, int64_t room)
+{
+	if (!op->data.file || (op->must_copy && op->data.n <= room && copy_records(op, s)))
+		return;
+	op->pinned_in = s->broker;
+	pinned_files_add(s->broker, 1);
+}
+
+void read_op_drop_records(struct read_op *op)
+{
+	if (op->pinned_in)
+		pinned_files_add(op->pinned_in, -1);
+	op->pinned_in = NULL;
+	file_put(op->data.file);
+	op->data = (struct plog_read){ 0 };
+	buf_put(op->cached);
+	op->cached = NULL;
 }
 
 /* The batches at the start of op->data that fit op->granted.  None if the replica has changed since
@@ -69,10 +107,9 @@ static void shorten_read(const struct read_call *c, struct read_op *op)
 		p->overcounted[c->replica >= 0] += op->data.n - data.n;
 	if (p && p->state == PARTITION_OPEN && op->is_remote && data.n == 0)
 		remote_read_keep_rest(p, op->offset);
-	file_put(op->data.file);
-	buf_put(op->cached);
-	op->cached = NULL;
+	read_op_drop_records(op);
 	op->data = data;
+	read_op_keep_records(op, c->call.to, data.n);
 	op->has_rest = true;
 	for (int32_t i = 0; i < op->n_aborted; i++)
 		if (data.n > 0 && op->aborted[i].first_offset < data.next_offset)
