@@ -6,6 +6,7 @@
 #include "broker/log/open_files.h"
 
 #define SQUEEZE_PART 8
+#define GROWTH_MIN 2 /* of a squeezed budget, in a tick */
 #define TRIES_MAX 16 /* users that cannot close at once, looked at to make room */
 
 static void count(struct files_user *);
@@ -122,7 +123,7 @@ static bool lower_budget(struct open_files *of, const struct files_user *u)
 {
 	int32_t n = of->n;
 
-	of->n_max = i32_max(FILES_MIN, i32_min(of->n_max, n - n / SQUEEZE_PART - 1));
+	of->n_max = i32_max(FILES_SQUEEZED_MIN, i32_min(of->n_max, n - n / SQUEEZE_PART - 1));
 	make_room(of, of->n_max, u);
 	return of->n < n;
 }
@@ -146,7 +147,7 @@ void open_files_tick(struct open_files *of, int32_t n_limit, bool is_scarce)
 	of->tick++;
 	of->is_scarce = is_scarce;
 	of->n_limit = i32_max(n_limit, FILES_MIN);
-	of->n_max = i32_min(of->n_limit, of->n_max + of->n_max / SQUEEZE_PART);
+	of->n_max = i32_min(of->n_limit, of->n_max + i32_max(of->n_max / SQUEEZE_PART, GROWTH_MIN));
 	LIST_FOR (u, &of->users, struct files_user, node) {
 		if (!is_idle(u) || n_left-- == 0)
 			break;

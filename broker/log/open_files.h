@@ -17,7 +17,8 @@
 #define FILES_DIRTY_TICKS 60 /* the same where it takes a flush */
 #define FILES_SCARCE_TICKS 2 /* replaces both while the process is short of descriptors */
 #define FILES_FLUSHES_MAX 64 /* at once, to make room */
-#define FILES_MIN 16         /* that a shard may always have open */
+#define FILES_MIN 16         /* of a shard's budget */
+#define FILES_SQUEEZED_MIN 3 /* the same after a squeeze: one segment with its indexes */
 
 struct files_user {              /* part of a log */
 	struct list node;        /* self-linked: holds none */

@@ -250,3 +250,23 @@ TEST(logs_make_room_when_others_take_the_descriptors)
 	finish(&m);
 	fakefs_fini(&m.fs);
 }
+
+TEST(logs_make_room_when_less_than_the_smallest_budget_is_left)
+{
+	struct many m = { 0 };
+
+	begin(&m, FILES_MIN);
+	m.fs.n_open_max = FILES_MIN / 2;
+	for (int i = 0; i < LOGS; i++) {
+		EXPECT_OK(append(&m, i));
+		if (m.fs.n_open == m.fs.n_open_max - 1) /* the last one is for flushes */
+			EXPECT(open_files_reclaim(&m.files));
+		run_flushes(&m);
+	}
+	m.fs.n_open_max = 1000;
+	for (int i = 0; i < FILES_MIN; i++)
+		open_files_tick(&m.files, m.files.n_limit, false);
+	EXPECT_EQ(m.files.n_max, FILES_MIN);
+	finish(&m);
+	fakefs_fini(&m.fs);
+}
