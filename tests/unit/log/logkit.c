@@ -361,3 +361,15 @@ void kit_purge(struct plog *l, int64_t now_ms)
 	plog_purge_work(purge);
 	plog_purge_end(l, purge);
 }
+
+int64_t kit_count_names(const struct kit *k, const char *tail)
+{
+	int64_t n = 0;
+
+	for (int i = 0; i < k->fs.names.n; i++) {
+		size_t len = strlen(k->fs.names.v[i].path), t = strlen(tail);
+
+		n += len >= t && strcmp(k->fs.names.v[i].path + len - t, tail) == 0;
+	}
+	return n;
+}

@@ -47,3 +47,4 @@ uint8_t *kit_read_all(struct kit *, int64_t *n);
 /* All steps of retention, with the syncs between them. */
 enum err kit_retain(struct plog *, int64_t bound, int64_t now_ms, int32_t *n_segments);
 void kit_purge(struct plog *, int64_t now_ms);
+int64_t kit_count_names(const struct kit *, const char *tail); /* files whose path ends so */
