@@ -25,8 +25,8 @@
 #include "common/base/mark.h"
 
 #define CONSUMER_ID (-1)
-#define PRODUCERS_MAX 10000    /* about 1 MB, at most 3 */
-#define COPIED_BYTES_MAX 65536 /* of one call: no queue limit counts these copies */
+#define PRODUCERS_MAX 10000          /* about 1 MB, at most 3 */
+#define COPIED_BYTES_MAX 65536       /* of one call: no queue limit counts these copies */
 #define UNPINNED_BYTES_MAX (2 << 20) /* that one fetch copies instead of pinning files */
 
 static void work(struct call *);
