@@ -28,6 +28,7 @@ struct candidates {
 	struct image_ids silent;  /* replicas that do not answer */
 	struct image_ids missing; /* those of them whose broker runs without their directory */
 	int64_t best_end, best_newest_ms;
+	bool has_damage; /* all replicas respond, and still none may lead */
 };
 
 /* A dead replica of a local cluster can be read where it lies.  False: there are no files of it. */
@@ -127,6 +128,7 @@ static void ask_candidates(struct cli *cli, const struct view *v, const struct i
 		out->best_newest_ms = i64_max(out->best_newest_ms, c.newest_ms);
 		out->v[out->n++] = c;
 	}
+	out->has_damage = out->n == p->replicas.n;
 	if (out->n == 0)
 		add_missing_candidates(cli, v, t->name, partition, out);
 	add_remote_log(remote_log_find(v->image, t->id, partition), out);
@@ -140,11 +142,15 @@ static void time_cell(struct out *o, int64_t ms)
 		out_z(o, text_of_time(o->cli, ms));
 }
 
-/* Whoever does not answer may have more than all that can be seen: then this is the least, and to
- * say 0 would be a promise. */
+/* A silent replica may have more records than are visible, and a damaged one had more. */
+static bool is_loss_exact(const struct candidates *all)
+{
+	return all->silent.n == 0 && !all->has_damage;
+}
+
 static void loss_cells(struct out *o, const struct candidates *all, int64_t lost)
 {
-	bool is_exact = all->silent.n == 0;
+	bool is_exact = is_loss_exact(all);
 
 	o->color = lost || !is_exact ? OUT_RED : OUT_PLAIN;
 	if (is_exact)
@@ -185,7 +191,7 @@ static void agree(const struct candidates *all, Weir__AgreedLoss *to)
 				continue;
 			c->records = all->best_end - all->v[k].end;
 			c->has_is_exact = true;
-			c->is_exact = all->silent.n == 0;
+			c->is_exact = is_loss_exact(all);
 			c->has_records = c->is_exact || c->records > 0;
 		}
 }
@@ -214,6 +220,11 @@ static void partition_rows(struct out *o, const struct view *v, const struct ima
 			"%s: broker %s does not respond: records that only it holds cannot be "
 			"counted\n",
 			name, text_of_ids(o->cli, all.silent.v, all.silent.n));
+	else if (all.has_damage)
+		fprintf(stderr,
+			"%s: all replicas respond, but none is known to be complete: records that "
+			"were damaged or removed cannot be counted\n",
+			name);
 }
 
 void unclean_loss_print(struct cli *cli, const struct view *v, Weir__ElectLeaders *needed)
