@@ -60,6 +60,16 @@ static enum err reindex_before(struct scan *sc, int32_t i, bool *whole)
 	return e;
 }
 
+/* Whether offsets from `expected` on may be missing before the batch.  A log that was closed cleanly
+ * ended at its recovery point, so no gap of compaction leads beyond that. */
+static bool may_follow_gap(const struct scan *sc, int64_t expected, const struct batch *b)
+{
+	int64_t point = sc->options->recovery_point;
+
+	return plog_has_holes(sc->l) &&
+	       !(sc->options->clean && expected < point && batch_last_offset(b) >= point);
+}
+
 /* The scan begins at the batch that reaches the recovery point.  Only headers are read up to there,
  * so where one does not follow from the last, either may be damaged: it then begins at the last. */
 static enum err find_start(struct scan *sc, struct segment *s, int64_t *at)
@@ -77,7 +87,8 @@ static enum err find_start(struct scan *sc, struct segment *s, int64_t *at)
 	for (int64_t first = hop.at; (state = log_walk_next(&hop)) == LOG_WALK_BATCH;) {
 		bool is_indexed = hop.at == first && first > 0;
 
-		if (hop.batch.base_offset != expected && !is_indexed && !plog_has_holes(sc->l))
+		if (hop.batch.base_offset != expected && !is_indexed &&
+		    !may_follow_gap(sc, expected, &hop.batch))
 			return ERR_OK;
 		*at = hop.at;
 		sc->next_offset = hop.batch.base_offset;
@@ -189,7 +200,7 @@ static enum err scan_segment(struct scan *sc, struct segment *s, int64_t *at)
 		if (e == ERR_OK && good && b.leader_epoch != sc->epoch)
 			e = check_new_epoch(sc, s, *at, &b, &good);
 		if (e != ERR_OK || !good ||
-		    (b.base_offset > sc->next_offset && !plog_has_holes(sc->l)))
+		    (b.base_offset > sc->next_offset && !may_follow_gap(sc, sc->next_offset, &b)))
 			return e;
 		segment_note(&sc->l->home, s, &sc->l->writer, &b, *at);
 		sc->next_offset = batch_last_offset(&b) + 1;

@@ -108,11 +108,33 @@ def a_damaged_last_header_is_found_after_a_clean_stop():
         for topic in positions:
             wait_for(lambda t=topic: glob.glob(c.log_dir(3, t) + "/*.corrupt"), 20, f"the last batch of {topic} to be set aside")
         wait_for(lambda: c.partition("alone")["leader"] < 0, 20, "the only replica to wait for the operator")
+        preview = c.json("leaders", "elect", "alone-0", "--unclean", check=False)["items"]
+        expect_eq([row["lost"] for row in preview], [None], "the loss, which no replica can count")
         c.weir("leaders", "elect", "alone-0", "--unclean", "--allow-data-loss")
         expect_eq(len(values(c, "alone")), batches - 1, "records of the only replica")
         for topic in positions.keys() - {"alone"}:
             c.wait_isr(topic, [1, 2, 3])
             equal_replicas(c, topic)
+
+
+@test
+def a_damaged_offset_is_not_taken_for_a_gap_of_compaction():
+    batches = 5
+    with Cluster() as c:
+        p = producer(c)
+        for topic, stop in (("killed", lambda: c.kill(3)), ("stopped", lambda: c.weir("local", "down"))):
+            c.create(topic, [[1, 2, 3]], cleanup_policy="compact")
+            for key in range(batches):
+                p.produce(topic, b"x", str(key))
+                expect_eq(p.flush(30), 0, "records without a response")
+            stop()
+            path = active(c, 3, topic=topic)
+            poke(path, os.path.getsize(path) // batches * (batches - 1) + 5, b"\1")
+            c.weir("local", "up")
+            c.refresh()
+            wait_for(lambda t=topic: c.log_bytes(3, t) == c.log_bytes(1, t), 30, f"the last batch of {topic} to be fetched again")
+            c.wait_isr(topic, [1, 2, 3])
+        expect(glob.glob(c.log_dir(3, "stopped") + "/*.corrupt"), "the start after a clean stop found no damage")
 
 
 @test

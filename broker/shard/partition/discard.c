@@ -425,15 +425,40 @@ static bool ends_in_gap(struct plog *log)
 	return last.n == 0;
 }
 
-/* A truncation removes whole batches, and a leader's or a source's may have other boundaries. */
-static int64_t find_batch_start(struct plog *log, int64_t offset)
+/* The base offset of the first batch that reaches `offset`; `offset` itself if none can be read. */
+static int64_t find_next_base(struct plog *log, int64_t offset)
 {
 	struct plog_read first;
 
 	if (plog_read(log, offset, plog_end(log), 1, true, &first))
 		return offset;
 	file_put(first.file);
-	return first.n > 0 ? i64_min(offset, first.first_offset) : offset;
+	return first.n > 0 ? first.first_offset : offset;
+}
+
+/* A truncation removes whole batches, and a leader's or a source's may have other boundaries. */
+static int64_t find_batch_start(struct plog *log, int64_t offset)
+{
+	return i64_min(offset, find_next_base(log, offset));
+}
+
+/* The leader may have records where this log has a gap, as after damage to a base offset.  So a
+ * follower that diverges within a gap fetches again from its start. */
+static int64_t find_gap_start(struct plog *log, int64_t offset)
+{
+	int64_t low = plog_start(log), high = offset;
+
+	if (!plog_has_holes(log) || find_next_base(log, offset) <= offset)
+		return offset;
+	while (low < high) {
+		int64_t middle = low + (high - low) / 2;
+
+		if (find_next_base(log, middle) > offset)
+			high = middle;
+		else
+			low = middle + 1;
+	}
+	return high;
 }
 
 static enum err cut_as_ordered(struct discard_cut *c, struct plog *log)
@@ -465,7 +490,7 @@ enum err discard_run_cut(struct discard_cut *c, struct plog *log)
 		if (c->trash)
 			trash_put_records(c->trash, log, find_batch_start(log, c->offset),
 					  c->old_end);
-		return partition_truncate(c->truncation, log, c->offset);
+		return partition_truncate(c->truncation, log, find_gap_start(log, c->offset));
 	}
 	trash_log_start(c->trash, log, c->old_end, c->routine_before_ms);
 	e = partition_restart(c->truncation, log, c->offset);
