@@ -5,6 +5,7 @@
  * leave a snapshot valid, so a busy log cannot starve a slow read. */
 #include "broker/log/lookup.h"
 
+#include "broker/log/holes.h"
 #include "broker/log/state.h"
 
 struct segment_id {
@@ -90,6 +91,7 @@ struct log_snapshot *log_snapshot_take(struct plog *l, uint32_t stamp)
 					    .is_snapshot = true };
 	copy->start = l->start;
 	copy->end = l->end;
+	copy->has_holes = plog_has_holes(l);
 	for (int32_t i = 0; i < l->n; i++) {
 		if (l->v[i].stamp == 0)
 			l->v[i].stamp = stamp;

@@ -294,17 +294,36 @@ int64_t plog_bytes_between(const struct plog *l, int64_t from, int64_t to)
 	return i64_max(bytes, 1);
 }
 
+/* The batches of segment i end at `end`, below the offset that is read.  ERR_NOT_FOUND: compaction
+ * may have left that gap.  Otherwise the file has lost its end, which no reader may skip. */
+static enum err judge_segment_end(const struct plog *l, int32_t i, int64_t end)
+{
+	bool may_follow;
+	enum err e;
+
+	if (i == l->n - 1)
+		return ERR_NOT_FOUND;
+	if (l->home.no_wait && plog_has_holes(l))
+		return ERR_PENDING;
+	e = plog_may_follow(l, end, l->v[i + 1].base, &may_follow);
+	return e ? e : may_follow ? ERR_NOT_FOUND : ERR_CORRUPT;
+}
+
 static enum err find_spot(struct plog *l, int64_t offset, struct spot *spot)
 {
 	enum err e = recent_spot(l, offset, spot) ? ERR_OK : cursor_spot(l, offset, spot);
 
-	/* Compaction may have left a hole up to the next segment. */
 	for (int32_t i = plog_segment_of(l, offset); i < l->n && e == ERR_NOT_FOUND; i++) {
 		struct log_walk hop;
 
-		if (!(e = plog_use(l, i)) && !(e = segment_seek(&l->home, &l->v[i], offset, &hop)))
+		if ((e = plog_use(l, i)))
+			return e;
+		e = segment_seek(&l->home, &l->v[i], offset, &hop);
+		if (e == ERR_OK)
 			*spot = (struct spot){ i, hop.at, hop.batch.size, hop.batch.base_offset,
 					       hop.next_offset };
+		else if (e == ERR_NOT_FOUND)
+			e = judge_segment_end(l, i, hop.next_offset);
 	}
 	return e;
 }

@@ -138,6 +138,27 @@ def a_damaged_offset_is_not_taken_for_a_gap_of_compaction():
 
 
 @test
+def no_consumer_skips_the_missing_end_of_a_closed_segment():
+    with Cluster() as c:
+        p, wanted = producer(c), [os.urandom(400000) for _ in range(5)]    # two fill a segment
+        for policy in ("delete", "compact"):
+            c.create(policy, [[1, 2, 3]], cleanup_policy=policy, segment_bytes=1048576)
+            for key, value in enumerate(wanted):
+                p.produce(policy, value, str(key))
+                expect_eq(p.flush(30), 0, "records without a response")
+        c.weir("local", "down")
+        for policy, kept in (("delete", 0), ("compact", 1)):
+            path = os.path.join(c.log_dir(3, policy), f"{2:020}.log")
+            os.truncate(path, os.path.getsize(path) // 2 * kept)
+        c.weir("local", "up")
+        c.refresh()
+        for policy in ("delete", "compact"):
+            c.wait_isr(policy, [1, 2, 3])
+            c.weir("leaders", "elect", f"{policy}-0", "--to", "3")
+            expect_eq([wanted.index(value) for value in values(c, policy)], list(range(5)), "the records")
+
+
+@test
 def damaged_leader_epochs_are_found_although_no_crc_covers_them():
     batches, epoch_position = 5, 12
     # The batches have epoch 0.  A topic that broker 3 leads gets epoch 1 when that broker is killed.

@@ -20,8 +20,6 @@ static int32_t segment_for(const struct plog *l, const struct scrub_order *o)
 
 	while (i < l->n - 1 && plog_segment_end(l, i) <= o->from)
 		i++;
-	while (i < l->n - 1 && l->v[i].bytes == 0)
-		i++;
 	if (l->failed || i >= l->n - 1 || l->v[i].dirty || plog_segment_end(l, i) > o->bound)
 		return -1;
 	return i;

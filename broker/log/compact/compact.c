@@ -3,6 +3,7 @@
 
 #include "broker/log/compact/compact_read.h"
 #include "broker/log/compact/compact_write.h"
+#include "broker/log/holes.h"
 #include "broker/log/state.h"
 #include "common/base/mark.h"
 
@@ -26,6 +27,7 @@ struct round {
 	int32_t epoch, first_epoch; /* of the batch that was copied last; and before the group */
 	int32_t n_indexed;          /* segments before this one were read to their end */
 	int64_t n_records;          /* to be indexed */
+	int64_t adopted;            /* see holes_adopted */
 	int64_t output_bytes;       /* of the group being written */
 	int64_t done_bytes;         /* of segments that were read to their end */
 	struct compact_map map;
@@ -139,7 +141,7 @@ static void fail(struct round *r, enum err e)
 /* Of a transaction that is aborted later, too: its data may lie in what is compacted now. */
 static void load_txns(struct round *r)
 {
-	enum err e = ERR_OK;
+	enum err e = holes_adopted(r->env, r->dir, &r->adopted);
 
 	for (int32_t i = 0; i < r->n && !e; i++) {
 		char path[SEGMENT_PATH_MAX];
@@ -211,6 +213,14 @@ static void begin_index(struct round *r)
 	r->stage = STAGE_INDEX;
 }
 
+/* Merged with the next segment, a lost end would pass for a gap of compaction. */
+static bool has_lost_end(const struct round *r)
+{
+	int64_t end = r->in.next_offset, next_base = r->v[r->i + 1].base;
+
+	return end < next_base && holes_is_whole(r->adopted, end, next_base);
+}
+
 /* Until the window is used up.  *is_end: of segment i, which is the caller's to change. */
 static bool next_batch(struct round *r, struct batch *b, bool *is_end)
 {
@@ -230,7 +240,8 @@ static bool next_batch(struct round *r, struct batch *b, bool *is_end)
 	switch (compact_read_next(&r->in, b)) {
 	case READ_BATCH: return true;
 	case READ_END:
-		*is_end = true;
+		*is_end = !has_lost_end(r);
+		e = *is_end ? ERR_OK : ERR_CORRUPT;
 		r->done_bytes += s->bytes;
 		break;
 	case READ_MORE:

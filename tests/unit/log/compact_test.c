@@ -114,6 +114,29 @@ TEST(a_damaged_batch_is_named_and_everything_stays)
 	ck_fini(&c);
 }
 
+/* Merged with the next segment, its missing end would pass for a gap of compaction. */
+TEST(a_segment_that_lacks_its_last_batches_is_not_compacted)
+{
+	const uint8_t *bytes;
+	uint8_t *first;
+	struct batch b;
+	struct ck c;
+	int64_t n;
+
+	ck_init(&c, 7);
+	EXPECT_OK(kit_open(&c.kit));
+	EXPECT_OK(ck_fill(&c, 60));
+	kit_close(&c.kit);
+	EXPECT(fakefs_get(&c.kit.fs, KIT_DIR "/00000000000000000000.log", &bytes, &n));
+	EXPECT(batch_view(&b, bytes, n) == BATCH_OK && b.size < n);
+	first = memcpy(mem_alloc((size_t)b.size), bytes, (size_t)b.size);
+	fakefs_put(&c.kit.fs, KIT_DIR "/00000000000000000000.log", first, b.size);
+	mem_free(first);
+	EXPECT_OK(kit_open(&c.kit));
+	EXPECT_EQ(ck_compact(&c), ERR_CORRUPT);
+	ck_fini(&c);
+}
+
 /* ---- dying at every step --------------------------------------------------------------------- */
 
 /* True when the calls never ran out. */
