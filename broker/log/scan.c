@@ -60,7 +60,7 @@ static enum err reindex_before(struct scan *sc, int32_t i, bool *whole)
 	return e;
 }
 
-/* Whether offsets from `expected` on may be missing before the batch.  A log that was closed cleanly
+/* Whether offsets from `expected` on may be missing before the batch.  A cleanly closed log
  * ended at its recovery point, so no gap of compaction leads beyond that. */
 static bool may_follow_gap(const struct scan *sc, int64_t expected, const struct batch *b)
 {
