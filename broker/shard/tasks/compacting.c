@@ -16,6 +16,7 @@
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/log_change.h"
+#include "broker/shard/partition/log_roll.h"
 #include "common/base/log.h"
 #include "common/meta/topic_names.h"
 
@@ -427,12 +428,6 @@ struct compact_note *compacting_note(struct partition *p)
 	return p->compact;
 }
 
-struct requested_roll {
-	struct log_change change;
-	int64_t offset;
-	bool is_automatic; /* not for a request, unless one comes meanwhile */
-};
-
 static void note_request(struct partition *p, enum err e)
 {
 	struct compact_note *n = compacting_note(p);
@@ -446,54 +441,36 @@ static void note_request(struct partition *p, enum err e)
 	n->records_gone = 0;
 }
 
-static enum err roll_log(struct log_change *c, struct plog *log)
+static void end_requested_roll(struct partition *p, enum err e)
 {
-	return plog_end_segment(log, &CONTAINER_OF(c, struct requested_roll, change)->offset);
-}
-
-static void end_roll(struct log_change *c, enum err e)
-{
-	struct requested_roll *roll = CONTAINER_OF(c, struct requested_roll, change);
-	struct partition *p = c->p;
-	bool has_rolled = !e && roll->offset >= 0;
-	bool is_requested = !roll->is_automatic || p->compact->is_wanted;
-
-	mem_free(roll);
 	p->compact->is_rolling = false;
-	if (e == ERR_CLOSED || p->is_dropped || p->state != PARTITION_OPEN)
-		return;
-	if (e && !partition_note_full(p, e)) {
-		partition_fail(p, e);
-		return;
-	}
-	if (has_rolled && p->doubts_producers)
-		p->lacks_producers = true;
-	else if (has_rolled)
-		persist_producers(p, plog_end(p->log));
-	if (!is_requested)
+	if (e == ERR_CLOSED)
 		return;
 	note_request(p, e);
 	kick(p->shard->broker);
 }
 
-/* The last segment of an idle log would never be closed by itself. */
-static void begin_roll(struct partition *p, bool is_automatic)
+/* A request may have come meanwhile. */
+static void end_automatic_roll(struct partition *p, enum err e)
 {
-	struct requested_roll *roll;
+	p->compact->is_rolling = false;
+	if (p->compact->is_wanted)
+		end_requested_roll(p, e);
+}
 
+/* The last segment of an idle log would never be closed by itself. */
+static void begin_roll(struct partition *p, void (*done)(struct partition *, enum err))
+{
 	if (compacting_note(p)->is_rolling)
 		return;
 	p->compact->is_rolling = true;
-	roll = mem_alloc(sizeof(*roll));
-	roll->change = (struct log_change){ .work = roll_log, .end = end_roll };
-	roll->is_automatic = is_automatic;
-	log_change_submit(p, &roll->change);
+	log_roll_submit(p, done);
 }
 
 void compacting_want(struct partition *p)
 {
 	note_request(p, ERR_OK);
-	begin_roll(p, false);
+	begin_roll(p, end_requested_roll);
 }
 
 static bool is_roll_due(const struct partition *p)
@@ -514,7 +491,7 @@ static void roll_if_due(struct partition *p)
 {
 	if (is_idle(p, env_mono_ms(p->shard->env)) && !plog_is_lent(p->log) &&
 	    !dirs_is_stalled(p->shard->broker->dirs, p->dir) && is_roll_due(p))
-		begin_roll(p, true);
+		begin_roll(p, end_automatic_roll);
 }
 
 bool compacting_trouble(const struct partition *p, char *why, size_t cap)
