@@ -427,6 +427,7 @@ static void note_batches(struct plog *l, const struct plog_batch *b, int n)
 	struct segment *s = plog_active(l);
 
 	plog_mark_append(l);
+	l->check.trusted_from = i64_min(l->check.trusted_from, l->end);
 	for (int i = 0; i < n; i++) {
 		segment_note(&l->home, s, &l->writer, &b[i].view, s->bytes);
 		push_recent(l, &b[i].view, s->bytes);

@@ -21,8 +21,3 @@ static inline bool holes_is_whole(int64_t adopted, int64_t offset, int64_t next_
 }
 /* Marks a log that Kafka has compacted; durable. */
 must_check enum err holes_adopt(struct env *, const char *partition_dir);
-
-/* plog_read for consumers: it begins behind the headers that compaction has left of batches.  An
- * answer with only those is a record too large to librdkafka, which gives up at the tenth. */
-must_check enum err plog_read_records(struct plog *, int64_t offset, int64_t bound,
-				     int64_t max_bytes, bool min_one, struct plog_read *);

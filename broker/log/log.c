@@ -237,6 +237,7 @@ void plog_drop(struct plog *l)
 	mem_free(l->writer.tails);
 	mem_free(l->recent);
 	mem_free(l->cache.late);
+	mem_free(l->check.runs);
 	mem_free(l->v);
 	mem_free(l->doomed);
 	mem_free(l);

@@ -129,6 +129,15 @@ struct plog_read {
 };
 must_check enum err plog_read(struct plog *, int64_t offset, int64_t bound, int64_t max_bytes,
 			     bool min_one, struct plog_read *);
+enum plog_read_flag {
+	PLOG_READ_MIN_ONE = 1,
+	/* For consumers: begins after the headers that compaction has left of batches.  librdkafka
+	 * takes a response with only those for a record that is too large, and soon gives up. */
+	PLOG_READ_RECORDS = 2,
+	PLOG_READ_VERIFIED = 4, /* read_check.h */
+};
+must_check enum err plog_read_with(struct plog *, int64_t offset, int64_t bound, int64_t max_bytes,
+				   unsigned flags, struct plog_read *);
 /* Bytes between two offsets, exact at the tail and rough elsewhere: for fetch.min.bytes. */
 int64_t plog_bytes_between(const struct plog *, int64_t from, int64_t to);
 

@@ -49,13 +49,20 @@ static bool is_in_page_cache(const struct plog_read *span)
 	return !span->file->ops->is_warm || span->file->ops->is_warm(span->file, span->at, span->n);
 }
 
-static bool is_cached(const struct plog *l, const struct plog_read *span, int32_t segment)
+/* It was appended so recently that it is taken to be cached. */
+static bool is_hot(const struct plog *l, const struct plog_read *span, int32_t segment)
 {
 	int64_t from_end = -span->at, hot_bytes = plog_count_hot(l, span->cached_us);
 
 	for (int32_t i = segment; i < l->n && from_end <= hot_bytes; i++)
 		from_end += l->v[i].bytes;
-	return from_end <= hot_bytes || is_in_page_cache(span);
+	return from_end <= hot_bytes;
+}
+
+static bool is_trusted(const struct plog *l, const struct plog_read *span, int32_t segment)
+{
+	return !l->home.is_snapshot && (span->first_offset >= l->check.trusted_from ||
+					(l->home.no_wait && is_hot(l, span, segment)));
 }
 
 /* A shard would wait for a bad sector at each attempt to send it.  It counts as damage, which the
@@ -83,18 +90,20 @@ static void note_read(struct plog *l, int64_t offset, int32_t segment, const str
 	keep_cursor(l, offset, span->next_offset, segment, span->at + span->n);
 }
 
-/* The key is the offset and the number of bare batches to pass. */
+/* The key is the offset and the flags, except PLOG_READ_MIN_ONE. */
 static enum err run_read(struct plog *l, struct log_lookup *q)
 {
 	struct plog_read *span = &q->out.span;
-	int64_t offset = q->key[0];
-	enum err e = find_span(l, offset, (int)q->key[1], q->in.bound, q->in.max_bytes,
-			       q->in.min_one, span);
+	int64_t offset = q->key[0], flags = q->key[1];
+	enum err e = find_span(l, offset, flags & PLOG_READ_RECORDS ? BARE_MAX : 0, q->in.bound,
+			       q->in.max_bytes, q->in.min_one, span);
 	int32_t segment;
 
 	q->bytes = e == ERR_PENDING
 			   ? i64_min(q->in.max_bytes, plog_bytes_between(l, offset, q->in.bound))
 			   : span->n;
+	if (e == ERR_PENDING)
+		plog_distrust_segment(l, plog_segment_of(l, offset));
 	if (e || span->n == 0)
 		return e;
 	segment = plog_segment_of(l, span->first_offset);
@@ -102,8 +111,12 @@ static enum err run_read(struct plog *l, struct log_lookup *q)
 		e = load_span(span);
 	if (l->home.is_snapshot || l->home.no_wait)
 		span->cached_us = env_mono_us(l->home.env);
-	if (l->home.no_wait && !is_cached(l, span, segment))
+	if (l->home.no_wait && !is_hot(l, span, segment) && !is_in_page_cache(span)) {
+		plog_distrust_segment(l, segment);
 		e = ERR_PENDING;
+	}
+	if (!e && flags & PLOG_READ_VERIFIED && !is_trusted(l, span, segment))
+		e = plog_verify_span(l, segment, q->in.bound, span);
 	if (e || l->home.is_snapshot) {
 		file_put(span->file);
 		span->file = NULL;
@@ -127,20 +140,22 @@ static bool accept_read(struct plog *l, struct log_lookup *q, const struct log_l
 		return false;
 	span->file = file_get(l->v[segment].file);
 	span->cold = true;
+	if (q->key[1] & PLOG_READ_VERIFIED)
+		plog_note_verified(l, segment, span);
 	note_read(l, q->key[0], segment, span);
 	return true;
 }
 
-static enum err read_span(struct plog *l, int64_t offset, int n_bare, int64_t bound,
-			  int64_t max_bytes, bool min_one, struct plog_read *out)
+enum err plog_read_with(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
+			unsigned flags, struct plog_read *out)
 {
 	struct log_lookup q = {
 		.run = run_read,
 		.accept = accept_read,
-		.key = { offset, n_bare },
+		.key = { offset, flags & ~(unsigned)PLOG_READ_MIN_ONE },
 		.in = { .bound = i64_min(bound, l->end),
 			.max_bytes = max_bytes,
-			.min_one = min_one },
+			.min_one = flags & PLOG_READ_MIN_ONE },
 	};
 	enum err e = plog_look_up(l, &q);
 
@@ -151,13 +166,7 @@ static enum err read_span(struct plog *l, int64_t offset, int n_bare, int64_t bo
 enum err plog_read(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes, bool min_one,
 		   struct plog_read *out)
 {
-	return read_span(l, offset, 0, bound, max_bytes, min_one, out);
-}
-
-enum err plog_read_records(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
-			   bool min_one, struct plog_read *out)
-{
-	return read_span(l, offset, BARE_MAX, bound, max_bytes, min_one, out);
+	return plog_read_with(l, offset, bound, max_bytes, min_one ? PLOG_READ_MIN_ONE : 0, out);
 }
 
 enum err plog_locate(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
@@ -309,6 +318,15 @@ static enum err judge_segment_end(const struct plog *l, int32_t i, int64_t end)
 	return e ? e : may_follow ? ERR_NOT_FOUND : ERR_CORRUPT;
 }
 
+/* No CRC covers a base offset.  A reader would skip records, or wait for a batch beyond the end. */
+static bool is_misplaced(const struct plog *l, int64_t offset, const struct spot *spot)
+{
+	return spot->next_offset <= offset ||
+	       spot->next_offset > plog_segment_end(l, spot->segment) ||
+	       (spot->base_offset > i64_max(offset, l->v[spot->segment].base) &&
+		!plog_has_holes(l));
+}
+
 static enum err find_spot(struct plog *l, int64_t offset, struct spot *spot)
 {
 	enum err e = recent_spot(l, offset, spot) ? ERR_OK : cursor_spot(l, offset, spot);
@@ -325,7 +343,7 @@ static enum err find_spot(struct plog *l, int64_t offset, struct spot *spot)
 		else if (e == ERR_NOT_FOUND)
 			e = judge_segment_end(l, i, hop.next_offset);
 	}
-	return e;
+	return !e && is_misplaced(l, offset, spot) ? ERR_CORRUPT : e;
 }
 
 /* Newest first: tail readers want the last batch or the one before. */
@@ -343,7 +361,7 @@ static bool recent_spot(const struct plog *l, int64_t offset, struct spot *spot)
 }
 
 /* A cursor names the offset where some reader's last range ended; nearly always
- * he continues there. */
+ * it continues there. */
 static enum err cursor_spot(struct plog *l, int64_t offset, struct spot *spot)
 {
 	for (int i = 0; i < CURSORS_MAX; i++) {

@@ -72,6 +72,7 @@ enum err plog_exchange_switch(struct plog *l, struct plog_exchange *x)
 	memmove(s + 1, s + x->n, (size_t)(l->n - i - x->n) * sizeof(*s));
 	l->n -= x->n - 1;
 	forget_cursors(l, x);
+	plog_distrust_segment(l, i);
 	return ERR_OK;
 }
 

@@ -43,6 +43,7 @@ void plog_forget_positions(struct plog *l)
 	l->n_recent = l->recent_head = 0;
 	for (int i = 0; i < CURSORS_MAX; i++)
 		l->cursors[i].offset = -1;
+	plog_distrust_all(l);
 }
 
 enum err plog_fail(struct plog *l, enum err e)

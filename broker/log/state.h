@@ -7,6 +7,7 @@
 #include "broker/log/log.h"
 #include "broker/log/page_cache.h"
 #include "broker/log/prealloc.h"
+#include "broker/log/read_check.h"
 #include "broker/log/segment.h"
 #include <stdatomic.h>
 
@@ -68,6 +69,7 @@ struct plog {
 	struct segment_writer writer;
 	struct prealloc room;
 	struct page_cache cache;
+	struct read_check check;
 	struct uuid active_id; /* file_id of the active segment's .log */
 	int64_t first_time_ms; /* max timestamp of the active segment's first batch; TIME_UNKNOWN */
 	int64_t created_ms;    /* wall clock of its first append; 0: none yet */
@@ -78,6 +80,7 @@ struct plog {
 	uint32_t recent_head, n_recent;
 	struct read_cursor cursors[CURSORS_MAX];
 	uint32_t next_cursor;
+	uint32_t generation; /* grows when offsets are taken back */
 	int64_t fresh_bytes; /* appended since it was opened */
 	uint64_t clock;      /* of uses, for closing files */
 
@@ -94,14 +97,13 @@ struct plog {
 	bool is_prepared; /* by plog_prepare_append, for the next append */
 	bool is_blank;   /* nothing was ever written to it */
 	bool is_unnamed; /* its directory's own name was not synced since it was opened */
-	int64_t dirty_since_ms; /* now_ms of the oldest append not flushed; 0: none */
-	uint32_t generation;    /* grows when offsets are taken back */
-	bool is_lowered;        /* the file of recovery_point.c is there, since lowered_ms */
-	bool has_holes;         /* between batches, as compaction leaves them (holes.c) */
+	bool is_lowered; /* the file of recovery_point.c is there, since lowered_ms */
+	bool has_holes;  /* between batches, as compaction leaves them (holes.c) */
+	bool has_unsynced_delete; /* plog_retain has left a sync to its caller */
+	int64_t dirty_since_ms;   /* now_ms of the oldest append not flushed; 0: none */
 	int64_t exchange_base, exchange_end; /* under way for these offsets; end 0: none */
 	int64_t now_ms, lowered_ms; /* now_ms: of the last append */
 
-	bool has_unsynced_delete; /* plog_retain has left a sync to its caller */
 	struct doomed_segment *doomed;
 	int32_t n_doomed, cap_doomed;
 	char dir[];

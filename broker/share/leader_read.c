@@ -205,7 +205,7 @@ static enum err walk_chunk(struct scan *s, const struct plog_read *chunk)
 
 /* ---- the log --------------------------------------------------------------------------------- */
 
-/* A damaged batch of a closed segment is left to the scrubber, and the consumer retries. */
+/* A damaged batch is left to the scrubber, and the consumer retries. */
 static enum kerr report_read_error(struct share_leader *l, enum err e, int64_t offset)
 {
 	if (!plog_is_shortage(e) && !(e == ERR_CORRUPT && scrubbing_suspect(l->partition, offset)))
@@ -218,11 +218,12 @@ static enum kerr report_read_error(struct share_leader *l, enum err e, int64_t o
 static enum err find_chunk(struct partition *p, int64_t offset, int64_t bound,
 			   struct plog_read *chunk)
 {
-	enum err e = plog_read_records(p->log, offset, bound, CHUNK_BYTES, true, chunk);
+	unsigned flags = PLOG_READ_MIN_ONE | PLOG_READ_RECORDS | scrubbing_get_read_flags(p);
+	enum err e = plog_read_with(p->log, offset, bound, CHUNK_BYTES, flags, chunk);
 
 	if (chunk->cold && cold_read_is_old(chunk, env_mono_us(p->shard->env))) {
 		file_put(chunk->file);
-		e = plog_read_records(p->log, offset, bound, CHUNK_BYTES, true, chunk);
+		e = plog_read_with(p->log, offset, bound, CHUNK_BYTES, flags, chunk);
 	}
 	cold_read_note_disk(p, chunk);
 	return e;

@@ -376,9 +376,12 @@ def damage_is_named_and_stops_nobody_else():
         expect(log_size(c, "good")[1] < 20000 < log_size(c, "bad")[1], f"{log_size(c, 'good')} {log_size(c, 'bad')}")
         expect("bad-0" in c.log_text(1) and "cannot be compacted" in c.log_text(1), "the log names it")
         wait_for(lambda: "cannot compact" in c.weir("cluster", "health", check=False).stdout, 10, "health to name it")
+        wait_for(lambda: "no replica has" in c.weir("cluster", "health", check=False).stdout, 10, "the repair to fail")
         with open(first, "r+b") as f:
             f.seek(200)
             f.write(was)
+        c.restart(1)    # the broker would look again only after ten minutes
+        c.wait_leader("bad")
         c.weir("topics", "compact", "bad", timeout=60)
         expect_eq(alive(read(c, "bad")[1]), alive(tables["bad"]), "the table, when it was mended")
 

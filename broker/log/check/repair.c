@@ -393,7 +393,8 @@ static enum err write_with(struct scrub_round *r, const uint8_t *head)
 }
 
 /* What was given of it before stays.  What could not be read may be readable again, or at another
- * replica, tomorrow: then the old segment is worth more than a new one without it. */
+ * replica, tomorrow: then the old segment is worth more than a new one without it.  For the same
+ * reason a header that leads to the next batch causes no rewrite. */
 void scrub_give_up(struct scrub *s)
 {
 	struct scrub_round *r = CONTAINER_OF(s, struct scrub_round, is);
@@ -403,10 +404,10 @@ void scrub_give_up(struct scrub *s)
 
 	if (header_for(r, head, &e)) {
 		store_be32(head + 23, (uint32_t)(s->to - s->from - 1));
-		store_be64(head + 35, (uint64_t)-1); /* no time that an index would believe */
 		head[57] &= 0x7f;
 		e = look(r, r->at, BATCH_HEADER_BYTES, &was);
 		r->has_changed |= e == ERR_OK && memcmp(head, was, sizeof(head)) != 0;
+		store_be64(head + 35, (uint64_t)-1); /* no time that a new index would believe */
 		e = e == ERR_OK ? write_with(r, head) : e;
 	} else if (e == ERR_OK) {
 		e = ERR_CORRUPT;

@@ -89,8 +89,8 @@ static struct plog_read read_granted(const struct read_call *c, const struct rea
 		return (struct plog_read){ 0 };
 	if (op->is_remote)
 		return remote_read_records(p, &range, &data, NULL) ? (struct plog_read){ 0 } : data;
-	if ((c->replica >= 0 ? plog_read : plog_read_records)(p->log, from, op->data.next_offset,
-							      op->granted, false, &data))
+	if (plog_read_with(p->log, from, op->data.next_offset, op->granted,
+			   c->replica < 0 ? PLOG_READ_RECORDS : 0, &data))
 		return (struct plog_read){ 0 };
 	cold_read_note_disk(p, &data);
 	return data;

@@ -6,10 +6,12 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/serve/cold_read.h"
+#include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/tier/remote_read.h"
 #include "common/base/log.h"
 #include "common/wire/codec.h"
 
+#define REPAIR_WAIT_MS 200
 #define SLICE_BYTES ((int64_t)1 << 20)
 #define TURN_BYTES ((int64_t)256 << 10)      /* about a millisecond of a shard's time */
 #define INFLATED_BYTES_MAX ((size_t)1 << 30) /* one batch, decompressed */
@@ -76,6 +78,26 @@ static void resume_replay(struct disk_waiter *w)
 	partition_submit(r->p, &r->job);
 }
 
+static enum err read_local(struct replay *r, int64_t offset)
+{
+	int64_t bound = r->to;
+
+	if (scrubbing_admits(r->p, offset, &bound) != KERR_NONE)
+		return ERR_CORRUPT;
+	return plog_read_with(r->p->log, offset, bound, SLICE_BYTES,
+			      PLOG_READ_MIN_ONE | scrubbing_get_read_flags(r->p), &r->span);
+}
+
+/* False: the damage at this offset stays. */
+static bool request_repair(struct partition *p, int64_t offset)
+{
+	int64_t bound = INT64_MAX;
+	enum kerr refusal = scrubbing_admits(p, offset, &bound);
+
+	return cold_read_is_served(p) && refusal != KERR_CORRUPT_MESSAGE &&
+	       (refusal != KERR_NONE || scrubbing_suspect(p, offset));
+}
+
 static void go_on(struct replay *r)
 {
 	struct read_range range = { r->next, r->to, SLICE_BYTES, true };
@@ -86,8 +108,11 @@ static void go_on(struct replay *r)
 		return;
 	}
 	e = remote_read_records(r->p, &range, &r->span, NULL);
-	if (e == ERR_NOT_FOUND)
-		e = plog_read(r->p->log, range.offset, r->to, SLICE_BYTES, true, &r->span);
+	if (e == ERR_NOT_FOUND && (e = read_local(r, range.offset)) == ERR_CORRUPT &&
+	    request_repair(r->p, range.offset)) {
+		timer_after_ms(r->p->shard->env, &r->more, REPAIR_WAIT_MS);
+		return;
+	}
 	r->job.bytes = r->span.n;
 	if (e == ERR_PENDING && cold_read_is_served(r->p)) {
 		cold_read_wait(r->p, &r->waiter, resume_replay);

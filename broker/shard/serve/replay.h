@@ -15,7 +15,7 @@ struct replay;
 struct replay_ops {
 	/* Texts are good until it returns. */
 	void (*take)(void *arg, const struct batch *, const struct record *);
-	/* ERR_CORRUPT: a batch that cannot be read; ERR_IO, ERR_NOFILES. */
+	/* ERR_CORRUPT: a batch can be neither read nor repaired; ERR_IO, ERR_NOFILES. */
 	void (*done)(void *arg, enum err);
 };
 /* Records in [from, to), as far as they are not deleted. */

@@ -12,6 +12,7 @@
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/tasks/compacting.h"
+#include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -351,6 +352,8 @@ static void note_failure(struct partition *p, const struct compaction *c)
 			  "the log cannot be compacted to its end, and compaction will be retried",
 			  F_Z("partition", p->dir_name), F_Z("why", why),
 			  F_I64("again_ms", i64_min(rest_ms, AGAIN_MS_MAX)));
+	if (c->err == ERR_CORRUPT && !scrubbing_is_lost(p, c->upto, c->upto + 1))
+		(void)!scrubbing_suspect(p, c->upto);
 }
 
 static void note_success(struct partition *p, const struct compaction *c)

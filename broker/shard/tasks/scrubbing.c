@@ -4,9 +4,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/shard/partition/log_roll.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 #include "broker/log/loan.h"
+#include "common/base/log.h"
 
 #define AGAIN_MS 600000 /* until what nobody has is looked for again */
 #define SOON_MS 1000
@@ -128,16 +130,42 @@ void scrubbing_over(struct partition *p, int64_t again_ms)
 	s->due_ms = env_mono_ms(p->shard->env) + again_ms + 1;
 }
 
+static void end_roll(struct partition *p, enum err e)
+{
+	(void)e; /* the reader's retry asks for the repair, or for another roll */
+	p->scrubbed.is_rolling = false;
+}
+
+/* Only a closed segment can be replaced. */
+static void close_segment(struct partition *p, int64_t offset)
+{
+	if (p->scrubbed.is_rolling)
+		return;
+	log_error("scrub", "the active segment is corrupt: closing it for a repair",
+		  F_Z("partition", p->dir_name), F_I64("offset", offset));
+	p->scrubbed.is_rolling = true;
+	log_roll_submit(p, end_roll);
+}
+
 bool scrubbing_suspect(struct partition *p, int64_t offset)
 {
 	int64_t base = plog_segment_base(p->log, offset);
 
-	if (!is_on(p->shard) || base == plog_segment_base(p->log, plog_end(p->log)))
+	/* No follower gets past the damage, so it would never be committed; one of them can lead. */
+	if (!is_on(p->shard) ||
+	    (offset >= p->replica.high_watermark && replica_isr_count(&p->replica) > 1))
 		return false;
-	if (!scrubbing_mends(p))
+	if (base == plog_segment_base(p->log, plog_end(p->log)))
+		close_segment(p, offset);
+	else if (!scrubbing_mends(p))
 		look_at_once(p, base);
 	scrubbing_begin(p->shard);
 	return true;
+}
+
+unsigned scrubbing_get_read_flags(const struct partition *p)
+{
+	return is_on(p->shard) ? PLOG_READ_VERIFIED : 0;
 }
 
 /* ---- what is known --------------------------------------------------------------------------- */

@@ -4,9 +4,8 @@
  * Each shard reads one partition of each log directory at a time, so a hung disk holds up no other.
  * Each log is read about once in log.scrub.interval.ms, and all of them together at no more
  * than log.scrub.bytes.per.second; SCRUB_URGENT times as many where
- * something is damaged.  A reader who meets a damaged batch calls for a look at once.  Until a
- * place is mended nobody is given it: readers are told to come again, or, where no replica has it,
- * that it is corrupt. */
+ * something is damaged.  A read that meets a damaged batch has its segment checked at once.  Until
+ * the repair, reads of that place get a retriable error, or CORRUPT_MESSAGE if no replica has it. */
 #pragma once
 #include "common/base/list.h"
 #include "common/env/env.h"
@@ -33,6 +32,7 @@ struct scrubbed { /* of a partition */
 	int64_t next;            /* offset to go on from */
 	int64_t suspect;         /* is_urgent: a look at this one's segment comes first */
 	bool is_urgent;
+	bool is_rolling; /* its active segment is damaged */
 	struct scrub_note *note;
 };
 struct scrub_queue { /* of a shard and a log directory */
@@ -50,10 +50,11 @@ struct scrub_queue *scrubbing_get_queue(const struct partition *);
 void scrubbing_resume(struct partition *); /* its log is no longer lent */
 void scrubbing_care(struct partition *); /* every second */
 void scrubbing_begin(struct shard *);    /* with the next that is due, unless one is under way */
-/* Something is wrong about there: a look at once.  False: it is not a closed segment's, or nobody
- * looks. */
+/* A read at the offset has met damage: asks for a repair, which each retry of the read must do
+ * again.  False: there will be none. */
 must_check bool scrubbing_suspect(struct partition *, int64_t offset);
-/* May a reader have the offset?  If so, *bound comes down to the next place that he may not. */
+unsigned scrubbing_get_read_flags(const struct partition *); /* for a client's plog_read_with */
+/* May the offset be read?  If so, *bound is lowered to the next damaged place. */
 enum kerr scrubbing_admits(const struct partition *, int64_t offset, int64_t *bound);
 /* False: nothing is lost.  Else in a few words what. */
 bool scrubbing_trouble(const struct partition *, char *why, size_t cap);

@@ -25,7 +25,7 @@ struct read_range { /* as for plog_read */
 	int64_t offset, bound, max_bytes;
 	bool min_one;
 };
-/* As plog_read_records.  ERR_NOT_FOUND: the reader continues at `end`. */
+/* As PLOG_READ_RECORDS.  ERR_NOT_FOUND: the reader continues at `end`. */
 must_check enum err remote_chunk_read(const struct remote_chunk *, struct read_range, int64_t end,
 				      struct plog_read *);
 /* As plog_read_header. */

@@ -7,7 +7,7 @@
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/tier/remote_chunk.h"
 
-/* As plog_read_records, within one chunk.  `aborted`, unless NULL, gets the aborted transactions of
+/* As PLOG_READ_RECORDS, within one chunk.  `aborted`, unless NULL, gets the aborted transactions of
  * the records, which last until the caller returns to the event loop.
  * ERR_NOT_FOUND: read the local log at range->offset, which may have advanced over a hole. */
 must_check enum err remote_read_records(const struct partition *, struct read_range *range,

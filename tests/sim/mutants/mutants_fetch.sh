@@ -14,3 +14,9 @@ mutant a_follower_fetches_in_a_fixed_order broker/shard/replication/follow.c \
 by e2e/fetch_limits.py:same_responses
 mutant a_session_stays_behind_its_connection broker/client/client_move.c \
 	's/\tc->home->table->leave\(c\);\n//'
+by scene/damage_in_evicted_records_is_repaired_before_they_are_read
+mutant evicted_records_stay_trusted broker/log/read_check.c \
+	's/c->trusted_from = i64_max\(.*/(void)c;/'
+by scene/a_leader_with_a_damaged_uncommitted_record_is_replaced
+mutant uncommitted_damage_waits_for_a_repair broker/shard/tasks/scrubbing.c \
+	's/offset >= p->replica.high_watermark/false/'

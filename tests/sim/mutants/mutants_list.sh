@@ -466,7 +466,7 @@ mutant an_uncompared_tail_stays broker/shard/replication/reconcile.c \
 by scene/a_slow_scrub_is_overtaken_by_compaction
 mutant compacted_is_rotten broker/shard/tasks/scrub_run.c 's/ \|\| is_outdated\(r\)//'
 by e2e/compaction.py:stop_no_reader
-mutant consumers_get_bare_headers broker/log/read.c 's/offset, BARE_MAX,/offset, 0,/'
+mutant consumers_get_bare_headers broker/log/read.c 's/\? BARE_MAX :/? 0 :/'
 by unit/api/client_test
 mutant a_starting_broker_denies_its_cluster broker/client/client.c \
 	's/ \|\| q->head.api_version >= 5//'

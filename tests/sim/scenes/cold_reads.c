@@ -184,7 +184,46 @@ static void steady_cold_reads_let_a_move_finish(struct stage *s)
 	pass_ms(s, 1000);
 }
 
+/* X has written the record itself, and verifies it only because it comes from the disk. */
+static void damage_in_evicted_records_is_repaired_before_they_are_read(struct stage *s)
+{
+	s->cluster->world->cache_us = (int64_t)2 * SECOND;
+	open_stage(s, &(struct staging){ .min_isr = 3 });
+	acked(s, "M1", ALL);
+	acked(s, "M2", ALL);
+	acked(s, "M3", ALL);
+	pass_ms(s, 6000);
+	flip_byte(s, X, "M2");
+	read_on(s, X);
+	wait_read(s, "M3");
+	expect_everywhere(s, "M1 M2 M3");
+	expect(s, leader(s) == X, "X to lead still");
+}
+
+/* Its followers could never commit the record, so X must not wait for a repair. */
+static void a_leader_with_a_damaged_uncommitted_record_is_replaced(struct stage *s)
+{
+	s->cluster->world->cache_us = (int64_t)2 * SECOND;
+	open_stage(s, &(struct staging){ .min_isr = 2, .is_synced = true });
+	acked(s, "M1", ALL);
+	cut_off(s, X, Y);
+	cut_off(s, X, Z);
+	acked(s, "M2", 1); /* the waiting fetches take it along */
+	acked(s, "M3", 1);
+	pass_ms(s, 4000);
+	flip_byte(s, X, "M3");
+	expect_isr(s, "XYZ");
+	mend_all(s);
+	(void)wait_new_leader(s, X);
+	acked(s, "M4", ALL);
+	expect_log(s, Y, "M1 M2 M4");
+}
+
 const struct scene cold_read_scenes[] = {
+	{ "damage_in_evicted_records_is_repaired_before_they_are_read",
+	  damage_in_evicted_records_is_repaired_before_they_are_read },
+	{ "a_leader_with_a_damaged_uncommitted_record_is_replaced",
+	  a_leader_with_a_damaged_uncommitted_record_is_replaced },
 	{ "a_fetch_of_only_cold_records_waits_for_them",
 	  a_fetch_of_only_cold_records_waits_for_them },
 	{ "a_cold_partition_holds_back_no_other", a_cold_partition_holds_back_no_other },

@@ -1,0 +1,21 @@
+/* read_check.h - verifies batches from the disk before they are sent to a client.
+ *
+ * Most consumers do not check CRCs, and no CRC covers a base offset, so damage would make them skip
+ * or misread records.  Bytes that this process has appended or verified are trusted until a read
+ * misses the page cache in their segment: its read-ahead may have loaded any of them again. */
+#pragma once
+#include "broker/log/log.h"
+
+struct read_check {
+	int64_t trusted_from;       /* this process has appended the offsets from here on */
+	struct verified_runs *runs; /* heap, or NULL */
+};
+
+/* Shortens the span to the batches before the first damaged one; ERR_CORRUPT if there are none.
+ * ERR_PENDING: on a shard, this needs a job. */
+must_check enum err plog_verify_span(struct plog *, int32_t segment, int64_t bound,
+				     struct plog_read *);
+void plog_note_verified(struct plog *, int32_t segment, const struct plog_read *); /* by a job */
+/* The segment's bytes may come from the disk, or it has been replaced. */
+void plog_distrust_segment(struct plog *, int32_t segment);
+void plog_distrust_all(struct plog *);

@@ -1,0 +1,155 @@
+#!/usr/bin/python3
+"""damaged_reads.py - a read that meets damaged bytes gets none of them, and causes their repair."""
+import glob
+import json
+import os
+import pathlib
+import struct
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from confluent_kafka import Consumer, KafkaError, TopicPartition
+from lib.clients import producer, send_ok, values
+from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.history import equal_replicas
+from lib.share_consumer import ShareConsumer, configure_group
+
+BASE_OFFSET, ATTRIBUTES, VALUE = (7, 0x10), (22, 0x20), (80, 1)  # position in a batch, and bits
+
+
+def write(c, topic, size, n=8):
+    p, wanted = producer(c), [os.urandom(size) for _ in range(n)]
+    for key, value in enumerate(wanted):
+        send_ok(p, topic, value, key=str(key))
+    return wanted
+
+
+def flip(directory, batch, place):
+    """Damages one batch of the first segment."""
+    with open(min(glob.glob(directory + "/*.log")), "r+b") as f:
+        data, at = bytearray(f.read()), 0
+        for _ in range(batch):
+            at += 12 + struct.unpack_from(">i", data, at + 8)[0]
+        data[at + place[0]] ^= place[1]
+        f.seek(0)
+        f.write(data)
+
+
+def start(c):
+    c.weir("local", "up")
+    c.refresh()
+
+
+def lead_with(c, topic, broker, isr=(1, 2, 3)):
+    c.wait_isr(topic, list(isr))
+    c.weir("leaders", "elect", f"{topic}-0", "--to", str(broker))
+
+
+@test
+def consumers_get_no_damaged_batch_of_any_segment():
+    cases = {"flag": (ATTRIBUTES, 5000, {}), "large": (VALUE, 400000, {}),
+             "closed": (ATTRIBUTES, 400000, {"segment_bytes": 1048576}), "offset": (BASE_OFFSET, 5000, {}),
+             "table": (BASE_OFFSET, 5000, {"cleanup_policy": "compact"}), "shared": (ATTRIBUTES, 5000, {})}
+    with Cluster() as c:
+        wanted = {}
+        for topic, (_, size, configs) in cases.items():
+            c.create(topic, [[3, 1, 2]], min_insync_replicas=3, **configs)
+            wanted[topic] = write(c, topic, size)
+        c.weir("local", "down")
+        for topic, (place, _, _) in cases.items():
+            flip(c.log_dir(3, topic), 1, place)
+        start(c)
+        for topic in cases:
+            lead_with(c, topic, 3)
+        configure_group(c, "g", share_auto_offset_reset="earliest")
+        with ShareConsumer(c, "g", "shared") as consumer:
+            expect_eq(len(consumer.take(8)), 8, "records of the share group")
+        for topic in cases:
+            expect(values(c, topic) == wanted[topic], f"the records of {topic} differ")
+            equal_replicas(c, topic)
+            expect_eq(c.partition(topic)["leader"], 3, f"the leader of {topic}")
+
+
+@test
+def a_new_replica_gets_past_damage_in_the_leaders_log():
+    with Cluster() as c:
+        c.create("t", [[1, 2]], min_insync_replicas=2)
+        write(c, "t", 5000)
+        c.weir("local", "down")
+        flip(c.log_dir(1, "t"), 1, VALUE)
+        start(c)
+        lead_with(c, "t", 1, isr=(1, 2))
+        plan = pathlib.Path(c.dir, "plan.json")
+        plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2, 3]}]}))
+        c.weir("replicas", "reassign", "--plan", str(plan), "--wait", "30s")
+        c.wait_isr("t", [1, 2, 3])
+        equal_replicas(c, "t")
+
+
+@test
+def a_coordinator_loads_its_partition_after_the_repair():
+    def connect():
+        return Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g", "enable.auto.commit": False})
+
+    with Cluster(conf={"offsets.topic.num.partitions": 1}) as c:
+        c.create("t", rf=3)
+        consumer = connect()
+        for offset in range(100):
+            consumer.commit(offsets=[TopicPartition("t", 0, offset)], asynchronous=False)
+        consumer.close()
+        c.weir("local", "down")
+        for broker in (1, 2, 3):
+            flip(c.log_dir(broker, "__consumer_offsets"), broker, VALUE)
+        start(c)
+        for broker in (1, 2, 3):
+            lead_with(c, "__consumer_offsets", broker)
+            consumer = connect()
+            expect_eq(consumer.committed([TopicPartition("t", 0)], timeout=30)[0].offset, 99, "the committed offset")
+            consumer.close()
+
+
+@test
+def compaction_requests_the_repair_that_it_needs():
+    with Cluster() as c:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=3, cleanup_policy="compact")
+        write(c, "t", 5000)
+        c.weir("local", "down")
+        flip(c.log_dir(3, "t"), 1, VALUE)
+        start(c)
+        c.wait_isr("t", [1, 2, 3])
+        c.weir("topics", "compact", "t", check=False)
+        wait_for(lambda: "segment was repaired" in c.log_text(3), 20, "the repair")
+        c.weir("topics", "compact", "t")
+
+
+@test
+def an_only_replica_serves_the_records_around_its_damage():
+    def read_until_error(offset):
+        consumer.assign([TopicPartition("t", 0, offset)])
+        got = []
+
+        def has_ended():
+            m = consumer.poll(0.2)
+            got.extend([m.value()] if m and not m.error() else [])
+            return m and m.error()
+        return got, wait_for(has_ended, 30, "an error or the end").code()
+
+    with Cluster(brokers=1) as c:
+        c.create("t", rf=1, segment_bytes=1048576)
+        wanted = write(c, "t", 200000)
+        c.weir("local", "down")
+        flip(c.log_dir(1, "t"), 2, ATTRIBUTES)
+        with open(min(glob.glob(c.log_dir(1, "t") + "/*.log")), "ab") as f:
+            f.write(bytes(4096))
+        start(c)
+        consumer = Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g", "enable.partition.eof": True})
+        expect(read_until_error(0) == (wanted[:2], KafkaError.INVALID_MSG), "no records before the damage, or no error")
+        expect(read_until_error(3) == (wanted[3:], KafkaError._PARTITION_EOF), "no records after the damage")
+        consumer.close()
+        wait_for(lambda: "no replica has offsets 2 to 2" in c.weir("cluster", "health", check=False).stdout, 20, "health to name them")
+        c.weir("topics", "delete", "t", "--purge", "--yes")    # the check of all files would report it
+        wait_for(lambda: not glob.glob(c.dir + "/broker-1/data/t-0*"), 20, "the damaged log to be deleted")
+
+
+if __name__ == "__main__":
+    main()
