@@ -123,6 +123,21 @@ def compaction_requests_the_repair_that_it_needs():
 
 
 @test
+def the_scrubber_repairs_the_active_segment_of_an_idle_follower():
+    with Cluster(conf={"log.scrub.interval.ms": 50}) as c:
+        for policy in ("delete", "compact"):
+            c.create(policy, [[1, 2, 3]], min_insync_replicas=3, cleanup_policy=policy)
+            write(c, policy, 5000)
+        c.weir("local", "down")
+        for policy in ("delete", "compact"):
+            flip(c.log_dir(3, policy), 1, VALUE)
+        start(c)
+        for policy in ("delete", "compact"):
+            equal_replicas(c, policy)
+            expect_eq(len(glob.glob(c.log_dir(2, policy) + "/*.log")), 1, "segments of an intact replica")
+
+
+@test
 def an_only_replica_serves_the_records_around_its_damage():
     def read_until_error(offset):
         consumer.assign([TopicPartition("t", 0, offset)])

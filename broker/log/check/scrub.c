@@ -13,14 +13,15 @@ static enum err begin_check(struct scrub_round *);
 static void check_some(struct scrub_round *, int64_t bytes);
 static enum err check_txns(struct scrub_round *);
 
-/* What is not on the device yet is the flush's, and of the last segment there is more to come. */
+/* Only a segment that is on the device and committed. */
 static int32_t segment_for(const struct plog *l, const struct scrub_order *o)
 {
 	int32_t i = plog_segment_of(l, o->from);
 
 	while (i < l->n - 1 && plog_segment_end(l, i) <= o->from)
 		i++;
-	if (l->failed || i >= l->n - 1 || l->v[i].dirty || plog_segment_end(l, i) > o->bound)
+	if (l->failed || o->from >= l->end || (i == l->n - 1 && l->v[i].bytes == 0) ||
+	    l->v[i].dirty || plog_segment_end(l, i) > o->bound)
 		return -1;
 	return i;
 }
@@ -57,6 +58,7 @@ struct scrub *scrub_new(struct plog *l, struct env *env, const struct scrub_orde
 	r->home = (struct segment_home){ .env = env, .dir = r->dir };
 	r->is.base = l->v[i].base;
 	r->is.end = plog_segment_end(l, i);
+	r->is.is_active = i == l->n - 1;
 	r->bytes = l->v[i].bytes;
 	r->is_dense = !plog_has_holes(l);
 	r->interval_bytes = l->config.index_interval_bytes;
@@ -95,6 +97,14 @@ void scrub_close_files(struct scrub_round *r)
 	}
 }
 
+bool scrub_is_current(struct scrub *s, const struct plog *l)
+{
+	const struct plog_exchange *x = scrub_exchange(s);
+
+	return s->is_active ? l->generation == x->generation && l->v[l->n - 1].base == s->base
+			    : plog_exchange_fits(l, x);
+}
+
 struct plog_exchange *scrub_exchange(struct scrub *s)
 {
 	return &CONTAINER_OF(s, struct scrub_round, is)->exchange;
@@ -127,33 +137,35 @@ void scrub_work(struct scrub *s, int64_t bytes)
 
 /* ---- the check ------------------------------------------------------------------------------- */
 
-/* An index that is missing is made at the next start. */
+/* A missing index is made at the next start.  The active segment's files are still growing. */
 static enum err begin_check(struct scrub_round *r)
 {
 	int64_t adopted = 0;
 	enum err e = r->is_dense ? ERR_OK : holes_adopted(r->env, r->dir, &adopted);
 
-	r->is_whole = r->is_dense || holes_is_whole(adopted, r->is.base, r->is.end);
+	r->is_whole =
+		r->is_dense || (!r->is.is_active && holes_is_whole(adopted, r->is.base, r->is.end));
 	r->source = (struct segment_source){ .arg = r,
 					     .base_offset = r->is.base,
+					     .size = { -1, -1, -1 },
 					     .end_offset = r->is.end,
 					     .is_whole = r->is_whole,
 					     .is_dense = r->is_dense,
 					     .is_of_epoch = is_of_epoch,
 					     .read = read_part,
 					     .problem = take_problem };
-	for (int i = 0; i < SEGMENT_FILES && !e; i++) {
+	for (int i = 0; i < (r->is.is_active ? 1 : SEGMENT_FILES) && !e; i++) {
 		char path[SEGMENT_PATH_MAX];
 
 		segment_path(path, &r->home, r->is.base, suffixes[i]);
 		e = r->env->files->open(r->env, path, FILE_READ, &r->file[i]);
-		r->source.size[i] = -1;
 		if (e == ERR_NOT_FOUND && i != SEGMENT_LOG)
 			e = ERR_OK;
 		else if (e == ERR_OK)
 			e = r->file[i]->ops->size(r->file[i], &r->source.size[i]);
 	}
-	if (e == ERR_OK && r->source.size[SEGMENT_LOG] != r->bytes)
+	if (e == ERR_OK && (r->source.size[SEGMENT_LOG] < r->bytes ||
+			    (r->source.size[SEGMENT_LOG] > r->bytes && !r->is.is_active)))
 		take_problem(r, SEGMENT_LOG, 0, "its file has the wrong size");
 	r->source.size[SEGMENT_LOG] = i64_min(r->source.size[SEGMENT_LOG], r->bytes);
 	segment_check_begin(&r->check, &r->source, &r->facts);
@@ -203,14 +215,17 @@ static void check_some(struct scrub_round *r, int64_t bytes)
 	if (segment_check_some(&r->check, bytes))
 		return;
 	/* What cannot be read may still be mended. */
-	e = r->read_err && r->read_err != ERR_IO ? r->read_err : check_txns(r);
+	e = r->read_err && r->read_err != ERR_IO ? r->read_err : ERR_OK;
+	if (!e && !r->is.is_active)
+		e = check_txns(r);
 	scrub_close_files(r);
 	if (e != ERR_OK) {
 		scrub_fail(r, e);
 	} else if (r->is.what) {
 		r->is.state = SCRUB_ROTTEN;
 		r->is.from = r->is.to = r->is.end;
-		mend_begin(r);
+		if (!r->is.is_active)
+			mend_begin(r);
 	} else {
 		r->is.state = SCRUB_SOUND;
 	}

@@ -1,10 +1,11 @@
-/* scrub.h - reads a closed segment again to detect corruption.  A corrupt segment is replaced by a
+/* scrub.h - reads a segment again to detect corruption.  A corrupt closed segment is replaced by a
  * new one, with batches from another replica in place of the corrupt ones.
  *
- *   scrub_new      shard   the first closed segment that has something at `from` or later
+ *   scrub_new      shard   the first segment that has something at `from` or later
  *   scrub_work     job     again and again: SCRUB_ON after each slice
  *     SCRUB_SOUND          nothing is wrong, or nothing that could be mended: over
- *     SCRUB_ROTTEN         it is about to be written anew: scrub_work goes on with that
+ *     SCRUB_ROTTEN         it is about to be written anew: scrub_work goes on with that.  With
+ *                          is_active: over; the caller closes the segment, and begins again
  *     SCRUB_WANTS          [from, to) of another replica: scrub_give, or scrub_give_up
  *     SCRUB_READY          the new segment is on the device: exchange it (segment_swap.h); over
  *     SCRUB_FAILED         `err`; ERR_INVALID: the segment is gone; over
@@ -12,7 +13,7 @@
  *   scrub_free     any
  *
  * Checked are checksums, offsets, leader epochs, both indexes (common/wire/segment_check.h) and the
- * .txnindex.  Each opens what it reads. */
+ * .txnindex; of the active segment only the batches.  Each opens what it reads. */
 #pragma once
 #include "broker/log/format/epoch_file.h"
 #include "broker/log/segment_swap.h"
@@ -39,6 +40,7 @@ struct scrub {
 	enum scrub_state state;
 	enum err err;
 	int64_t base, end;     /* of the segment */
+	bool is_active;        /* it was, at scrub_new */
 	const char *what;      /* ROTTEN: the first thing that is wrong */
 	int64_t from, to;      /* ROTTEN: offsets that cannot be read; none: only its indexes
 				  are wrong.  WANTS: see there */
@@ -53,6 +55,7 @@ void scrub_work(struct scrub *, int64_t bytes);
  * no use, ask another one. */
 must_check bool scrub_give(struct scrub *, const uint8_t *records, size_t n, bool is_all);
 void scrub_give_up(struct scrub *); /* in a job: nobody has it */
+bool scrub_is_current(struct scrub *, const struct plog *); /* its segment is still the same */
 struct plog_exchange *scrub_exchange(struct scrub *);
 void scrub_clear(struct scrub *);
 void scrub_free(struct scrub *);

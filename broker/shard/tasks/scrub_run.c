@@ -1,4 +1,4 @@
-/* scrub_run.c - checks and repairs the closed segments of one partition, one after the other.
+/* scrub_run.c - checks and repairs the segments of one partition, one after the other.
  *
  *   scrub_run_start -> next_segment -> slice_work (job) -> slice_done -> ...
  *     sound                      the next segment
@@ -155,7 +155,7 @@ static bool is_over(const struct scrub_run *r)
 /* What looks wrong may be the work of a compaction or truncation since the reading began. */
 static bool is_outdated(const struct scrub_run *r)
 {
-	return r->s->what && !plog_exchange_fits(r->p->log, scrub_exchange(r->s));
+	return r->s->what && !scrub_is_current(r->s, r->p->log);
 }
 
 static void repeat_done(struct mail *mail)
@@ -235,6 +235,11 @@ static void found_rotten(struct scrub_run *r)
 {
 	struct partition *p = r->p;
 
+	if (r->s->is_active) {
+		(void)!scrubbing_suspect(p, r->s->base);
+		end(r, 0);
+		return;
+	}
 	if (!scrubbing_is_lost(p, r->s->from, r->s->to))
 		log_error("scrub", "a closed segment is corrupt: repairing it",
 			  F_Z("partition", p->dir_name), F_I64("segment", r->s->base),

@@ -82,10 +82,32 @@ void scrubbing_care(struct partition *p)
 		s->due_ms = now_ms + first_due_ms(p) + 1;
 	/* The interval may be shorter by now. */
 	s->due_ms = i64_min(s->due_ms, now_ms + p->shard->dynamic.scrub_interval_ms + 1);
-	if (s->due_ms <= now_ms && plog_segments(p->log) > 1)
+	if (s->is_urgent)
+		look_at_once(p, s->suspect);
+	else if (s->due_ms <= now_ms && plog_bytes(p->log) > 0)
 		list_push_back(&scrubbing_get_queue(p)->due, &s->node);
 	else if (s->note)
 		look_again(p, now_ms);
+}
+
+static bool is_active(const struct partition *p, int64_t offset)
+{
+	return plog_segment_base(p->log, offset) == plog_segment_base(p->log, plog_end(p->log));
+}
+
+/* A suspect stays until its segment is closed, synced and committed. */
+static void start_run(struct partition *p)
+{
+	struct scrubbed *s = &p->scrubbed;
+
+	if (s->is_urgent && s->is_rolling)
+		return;
+	if (scrub_run_start(p))
+		s->is_urgent = false;
+	else if (s->is_urgent)
+		s->is_urgent = !is_active(p, s->suspect);
+	else
+		scrubbing_over(p, 0);
 }
 
 static void begin_next(struct scrub_queue *q)
@@ -99,11 +121,10 @@ static void begin_next(struct scrub_queue *q)
 		if (is_here && plog_is_lent(p->log))
 			return; /* until scrubbing_resume */
 		list_remove(&p->scrubbed.node);
-		if (!is_here)
+		if (is_here)
+			start_run(p);
+		else
 			scrubbing_over(p, SOON_MS);
-		else if (!scrub_run_start(p) && !p->scrubbed.is_urgent)
-			scrubbing_over(p, 0);
-		p->scrubbed.is_urgent = false;
 	}
 }
 
@@ -132,8 +153,11 @@ void scrubbing_over(struct partition *p, int64_t again_ms)
 
 static void end_roll(struct partition *p, enum err e)
 {
-	(void)e; /* the reader's retry asks for the repair, or for another roll */
 	p->scrubbed.is_rolling = false;
+	if (!e)
+		return;
+	p->scrubbed.is_urgent = false; /* the next read or scrub tries again */
+	list_remove(&p->scrubbed.node);
 }
 
 /* Only a closed segment can be replaced. */
@@ -155,9 +179,9 @@ bool scrubbing_suspect(struct partition *p, int64_t offset)
 	if (!is_on(p->shard) ||
 	    (offset >= p->replica.high_watermark && replica_isr_count(&p->replica) > 1))
 		return false;
-	if (base == plog_segment_base(p->log, plog_end(p->log)))
+	if (is_active(p, offset))
 		close_segment(p, offset);
-	else if (!scrubbing_mends(p))
+	if (!scrubbing_mends(p))
 		look_at_once(p, base);
 	scrubbing_begin(p->shard);
 	return true;

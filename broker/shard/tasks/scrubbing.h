@@ -1,4 +1,4 @@
-/* scrubbing.h - closed segments are read again at a low rate, so that bytes which change by
+/* scrubbing.h - segments are read again at a low rate, so that bytes which change by
  * themselves are found while other replicas still have them (scrub.h).
  *
  * Each shard reads one partition of each log directory at a time, so a hung disk holds up no other.
@@ -50,8 +50,7 @@ struct scrub_queue *scrubbing_get_queue(const struct partition *);
 void scrubbing_resume(struct partition *); /* its log is no longer lent */
 void scrubbing_care(struct partition *); /* every second */
 void scrubbing_begin(struct shard *);    /* with the next that is due, unless one is under way */
-/* A read at the offset has met damage: asks for a repair, which each retry of the read must do
- * again.  False: there will be none. */
+/* A read at the offset has met damage: requests its repair.  False: there will be none. */
 must_check bool scrubbing_suspect(struct partition *, int64_t offset);
 unsigned scrubbing_get_read_flags(const struct partition *); /* for a client's plog_read_with */
 /* May the offset be read?  If so, *bound is lowered to the next damaged place. */

@@ -56,11 +56,11 @@ const struct conf_row dynamic_conf_rows[] = {
 	I64("log.cleaner.backoff.ms", cleaner_backoff_ms, 0, INT64_MAX / 4, "15000",
 	    "how long compaction waits when there is nothing to compact", "10..5000"),
 	I64("log.scrub.bytes.per.second", scrub_rate, 0, INT64_MAX, "2097152",
-	    "bytes per second read from closed segments to detect corruption while other replicas "
+	    "bytes per second read from segments to detect corruption while other replicas "
 	    "can repair it; 0 disables that, and the verification of fetched records",
 	    "0|100000|2097152|1000000000"),
 	I64("log.scrub.interval.ms", scrub_interval_ms, 1, INT64_MAX / 4, "1209600000",
-	    "approximate interval at which each closed segment is scrubbed, if the scrub rate "
+	    "approximate interval at which each segment is scrubbed, if the scrub rate "
 	    "allows it",
 	    "10..5000"),
 	{ "log.level", NULL, CONF_STR, AT(log_level), 0, 0, "info", NULL, true,

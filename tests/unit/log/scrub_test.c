@@ -119,7 +119,7 @@ TEST(a_sound_log_is_found_so_segment_by_segment)
 		EXPECT_EQ(run(&s, scrub), SCRUB_SOUND);
 		n++;
 	}
-	EXPECT_EQ(n, plog_segments(s.kit.l) - 1);
+	EXPECT_EQ(n, plog_segments(s.kit.l));
 	kit_check(&s.kit, 20);
 	end(&s);
 }
