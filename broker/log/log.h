@@ -146,6 +146,7 @@ int64_t plog_bytes_between(const struct plog *, int64_t from, int64_t to);
 struct plog_time {
 	int64_t offset, timestamp_ms;
 	int32_t leader_epoch;
+	bool is_damaged; /* the search has stopped at `offset`; the record is there or later */
 };
 must_check enum err plog_find_time(struct plog *, int64_t timestamp_ms, int64_t bound,
 				  struct plog_time *);

@@ -215,21 +215,38 @@ enum err plog_first_since(struct plog *l, int64_t timestamp_ms, int64_t *out_off
 	return e;
 }
 
+static enum err step_walk(struct log_walk *hop)
+{
+	switch (log_walk_next(hop)) {
+	case LOG_WALK_BATCH: return ERR_OK;
+	case LOG_WALK_END: return ERR_NOT_FOUND;
+	case LOG_WALK_BAD: return ERR_CORRUPT;
+	case LOG_WALK_FAILED: break;
+	}
+	return hop->err;
+}
+
+/* Damage ends the search: the wanted record may be there. */
 static enum err search_segment(struct plog *l, struct segment *s, const struct wanted *wanted,
 			       struct plog_time *out)
 {
-	struct log_walk hop;
+	struct log_walk hop = { .next_offset = s->base };
 	enum err e = seek_time(l, s, wanted, &hop);
+	int64_t reached = e ? hop.next_offset : hop.batch.base_offset;
 
-	for (; e == ERR_OK && out->offset < 0;
-	     e = log_walk_next(&hop) == LOG_WALK_BATCH ? ERR_OK : ERR_NOT_FOUND)
+	while (!e && out->offset < 0) {
 		if (hop.batch.max_timestamp_ms >= wanted->timestamp_ms &&
 		    batch_last_offset(&hop.batch) >= wanted->from_offset)
-			if ((e = search_batch(&hop, wanted, out)) != ERR_OK)
-				return e;
-	if (e == ERR_NOT_FOUND)
-		e = hop.err;
-	return e;
+			e = search_batch(&hop, wanted, out);
+		if (!e && out->offset < 0) {
+			reached = hop.next_offset;
+			e = step_walk(&hop);
+		}
+	}
+	if (e == ERR_CORRUPT)
+		*out = (struct plog_time){ reached < l->end ? i64_max(reached, l->start) : l->start,
+					   wanted->timestamp_ms, -1, .is_damaged = true };
+	return e == ERR_CORRUPT || e == ERR_NOT_FOUND ? ERR_OK : e;
 }
 
 /* To the first batch that may hold it: nothing up to the time entry's offset is younger. */
@@ -263,8 +280,10 @@ static enum err search_batch(const struct log_walk *hop, const struct wanted *wa
 		while (out->offset < 0 && record_walk_next(&walk, &record))
 			if (record.timestamp_ms >= wanted->timestamp_ms &&
 			    record.offset >= wanted->from_offset)
-				*out = (struct plog_time){ record.offset, record.timestamp_ms,
-							   hop->batch.leader_epoch };
+				*out = (struct plog_time){ .offset = record.offset,
+							   .timestamp_ms = record.timestamp_ms,
+							   .leader_epoch =
+								   hop->batch.leader_epoch };
 		if (walk.bad)
 			e = ERR_CORRUPT;
 	}
@@ -281,10 +300,14 @@ static enum err load_records(const struct log_walk *hop, uint8_t *raw, struct co
 {
 	struct codec_state *codecs;
 	size_t n = (size_t)hop->batch.size;
+	struct batch whole;
 	enum err e;
 
 	if ((e = log_walk_read(hop, raw, n, hop->at)) != ERR_OK)
 		return e;
+	if (batch_view(&whole, raw, (int64_t)n) != BATCH_OK || whole.size != hop->batch.size ||
+	    !batch_crc_ok(&whole))
+		return ERR_CORRUPT;
 	*records = (struct str){ (const char *)raw + BATCH_HEADER_BYTES, n - BATCH_HEADER_BYTES };
 	if ((hop->batch.attributes & BATCH_CODEC_MASK) == CODEC_NONE)
 		return ERR_OK;

@@ -1,14 +1,16 @@
 #!/usr/bin/python3
 """damaged_reads.py - a read that meets damaged bytes gets none of them, and causes their repair."""
+import contextlib
 import glob
 import json
 import os
 import pathlib
 import struct
 import sys
+import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from confluent_kafka import Consumer, KafkaError, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 from lib.clients import producer, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.history import equal_replicas
@@ -68,6 +70,32 @@ def consumers_get_no_damaged_batch_of_any_segment():
             expect(values(c, topic) == wanted[topic], f"the records of {topic} differ")
             equal_replicas(c, topic)
             expect_eq(c.partition(topic)["leader"], 3, f"the leader of {topic}")
+
+
+@test
+def a_search_by_time_skips_no_damaged_batch():
+    def search():
+        with contextlib.suppress(KafkaException):
+            found = consumer.offsets_for_times([TopicPartition(topic, 0, now_ms + 2)], timeout=10)[0]
+            return None if found.error else [found.offset]
+
+    places, now_ms = {"magic": (16, 1), "time": (34, 8)}, int(time.time()) * 1000
+    with Cluster() as c:
+        p = producer(c)
+        for topic in places:
+            c.create(topic, [[1, 2, 3]], min_insync_replicas=3)
+            for i in range(30):
+                send_ok(p, topic, bytes(1000), timestamp=now_ms + i)
+        c.weir("local", "down")
+        for topic, place in places.items():
+            flip(c.log_dir(1, topic), 2, place)
+        start(c)
+        consumer = Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g"})
+        for topic in places:
+            lead_with(c, topic, 1)
+            expect_eq(wait_for(search, 20, "a result"), [2], f"the offset in {topic}")
+            equal_replicas(c, topic)
+        consumer.close()
 
 
 @test

@@ -5,6 +5,7 @@
 #include "broker/shard/serve/query.h"
 
 #include "broker/shard/base/shard.h"
+#include "broker/shard/tasks/scrubbing.h"
 
 enum {
 	AT_LATEST = -1,
@@ -164,6 +165,11 @@ static void by_time(struct query_op *op, struct partition *p, int64_t bound)
 	if (found.offset < 0 || found.offset >= bound) {
 		if (op->in[QUERY_REPLICA] < 0 && p->replica.high_watermark < p->replica.epoch_start)
 			op->error = KERR_OFFSET_NOT_AVAILABLE;
+		return;
+	}
+	if (found.is_damaged) {
+		(void)!scrubbing_suspect(p, found.offset);
+		op->error = KERR_KAFKA_STORAGE_ERROR;
 		return;
 	}
 	op->out[QUERY_OFFSET] = found.offset;

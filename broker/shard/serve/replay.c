@@ -92,10 +92,10 @@ static enum err read_local(struct replay *r, int64_t offset)
 static bool request_repair(struct partition *p, int64_t offset)
 {
 	int64_t bound = INT64_MAX;
-	enum kerr refusal = scrubbing_admits(p, offset, &bound);
 
-	return cold_read_is_served(p) && refusal != KERR_CORRUPT_MESSAGE &&
-	       (refusal != KERR_NONE || scrubbing_suspect(p, offset));
+	return cold_read_is_served(p) &&
+	       scrubbing_admits(p, offset, &bound) != KERR_CORRUPT_MESSAGE &&
+	       scrubbing_suspect(p, offset);
 }
 
 static void go_on(struct replay *r)

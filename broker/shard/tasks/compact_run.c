@@ -352,7 +352,7 @@ static void note_failure(struct partition *p, const struct compaction *c)
 			  "the log cannot be compacted to its end, and compaction will be retried",
 			  F_Z("partition", p->dir_name), F_Z("why", why),
 			  F_I64("again_ms", i64_min(rest_ms, AGAIN_MS_MAX)));
-	if (c->err == ERR_CORRUPT && !scrubbing_is_lost(p, c->upto, c->upto + 1))
+	if (c->err == ERR_CORRUPT)
 		(void)!scrubbing_suspect(p, c->upto);
 }
 

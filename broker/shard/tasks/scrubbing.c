@@ -173,8 +173,10 @@ static void close_segment(struct partition *p, int64_t offset)
 
 bool scrubbing_suspect(struct partition *p, int64_t offset)
 {
-	int64_t base = plog_segment_base(p->log, offset);
+	int64_t base = plog_segment_base(p->log, offset), bound = INT64_MAX;
 
+	if (scrubbing_admits(p, offset, &bound) != KERR_NONE)
+		return true; /* it is known, and scrubbing_care repeats a repair that has failed */
 	/* No follower gets past the damage, so it would never be committed; one of them can lead. */
 	if (!is_on(p->shard) ||
 	    (offset >= p->replica.high_watermark && replica_isr_count(&p->replica) > 1))

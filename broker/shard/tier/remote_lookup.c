@@ -94,7 +94,7 @@ static enum err search_remote(const struct partition *p, struct time_search *s,
 enum err remote_lookup_find_time(const struct partition *p, struct time_search *s,
 				 int64_t timestamp_ms, int64_t bound, struct plog_time *out)
 {
-	static const struct plog_time nothing = { -1, -1, EPOCH_NONE };
+	static const struct plog_time nothing = { -1, -1, EPOCH_NONE, false };
 	int64_t start = partition_get_start(p);
 	enum err e;
 
