@@ -9,6 +9,7 @@
 #include "broker/log/state.h"
 
 #define VERIFY_BYTES (64 << 10)
+#define UNVERIFIED INT64_MIN /* in place of the highest leader epoch */
 #define BARE_MAX 1000 /* batches without records that one read passes; each may be a file to open */
 
 /* The first batch of a read. */
@@ -90,7 +91,7 @@ static void note_read(struct plog *l, int64_t offset, int32_t segment, const str
 	keep_cursor(l, offset, span->next_offset, segment, span->at + span->n);
 }
 
-/* The key is the offset and the flags, except PLOG_READ_MIN_ONE. */
+/* The key is the offset, the flags except PLOG_READ_MIN_ONE, and the highest leader epoch. */
 static enum err run_read(struct plog *l, struct log_lookup *q)
 {
 	struct plog_read *span = &q->out.span;
@@ -115,8 +116,8 @@ static enum err run_read(struct plog *l, struct log_lookup *q)
 		plog_distrust_segment(l, segment);
 		e = ERR_PENDING;
 	}
-	if (!e && flags & PLOG_READ_VERIFIED && !is_trusted(l, span, segment))
-		e = plog_verify_span(l, segment, q->in.bound, span);
+	if (!e && q->key[2] != UNVERIFIED && !is_trusted(l, span, segment))
+		e = plog_verify_span(l, segment, q->in.bound, (int32_t)q->key[2], span);
 	if (e || l->home.is_snapshot) {
 		file_put(span->file);
 		span->file = NULL;
@@ -140,19 +141,19 @@ static bool accept_read(struct plog *l, struct log_lookup *q, const struct log_l
 		return false;
 	span->file = file_get(l->v[segment].file);
 	span->cold = true;
-	if (q->key[1] & PLOG_READ_VERIFIED)
+	if (q->key[2] != UNVERIFIED)
 		plog_note_verified(l, segment, span);
 	note_read(l, q->key[0], segment, span);
 	return true;
 }
 
-enum err plog_read_with(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
-			unsigned flags, struct plog_read *out)
+static enum err read_span(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
+			  unsigned flags, int64_t epoch_max, struct plog_read *out)
 {
 	struct log_lookup q = {
 		.run = run_read,
 		.accept = accept_read,
-		.key = { offset, flags & ~(unsigned)PLOG_READ_MIN_ONE },
+		.key = { offset, flags & ~(unsigned)PLOG_READ_MIN_ONE, epoch_max },
 		.in = { .bound = i64_min(bound, l->end),
 			.max_bytes = max_bytes,
 			.min_one = flags & PLOG_READ_MIN_ONE },
@@ -161,6 +162,18 @@ enum err plog_read_with(struct plog *l, int64_t offset, int64_t bound, int64_t m
 
 	*out = e ? (struct plog_read){ .first_offset = offset, .next_offset = offset } : q.out.span;
 	return e;
+}
+
+enum err plog_read_verified(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
+			    unsigned flags, int32_t epoch_max, struct plog_read *out)
+{
+	return read_span(l, offset, bound, max_bytes, flags, epoch_max, out);
+}
+
+enum err plog_read_with(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
+			unsigned flags, struct plog_read *out)
+{
+	return read_span(l, offset, bound, max_bytes, flags, UNVERIFIED, out);
 }
 
 enum err plog_read(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes, bool min_one,

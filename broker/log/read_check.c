@@ -1,7 +1,6 @@
 /* read_check.c - see read_check.h.
  *
- * The rules are the scrubber's (segment_check.h), so it finds and repairs all that a read refuses.
- */
+ * The rules are the scrubber's (segment_check.h), so it finds all that a read refuses. */
 #include "broker/log/read_check.h"
 
 #include "broker/log/holes.h"
@@ -22,11 +21,14 @@ struct verified_runs {
 	uint32_t next; /* to be replaced */
 };
 
-struct window { /* of a file, so that small batches cost no system call each */
+struct verifier {
+	const struct plog *log;
+	int32_t segment, epoch_max;
+	int64_t bound;
+	int64_t start, end; /* the positions to verify */
 	struct log_walk walk;
-	int64_t start, end; /* the positions that may be read; `start` is the check's 0 */
-	int64_t at, n;
-	uint8_t *bytes;
+	uint8_t *window; /* of the file, so that small batches cost no system call each */
+	int64_t window_at, window_n;
 	enum err err;
 };
 
@@ -83,23 +85,33 @@ void plog_distrust_all(struct plog *l)
 
 /* ---- the check ------------------------------------------------------------------------------- */
 
+/* The header after the last batch is read too. */
+static int64_t get_read_end(const struct verifier *v)
+{
+	return i64_min(v->end + BATCH_HEADER_BYTES, v->log->v[v->segment].bytes);
+}
+
 static bool read_window(void *arg, enum segment_file file, int64_t at, void *to, size_t n)
 {
-	struct window *w = arg;
+	struct verifier *v = arg;
 
 	(void)file;
-	at += w->start;
-	if (at < w->at || at + (int64_t)n > w->at + w->n) {
-		w->at = at;
-		w->n = i64_min(WINDOW_BYTES, w->end - at);
-		ASSERT((int64_t)n <= w->n);
-		if ((w->err = log_walk_read(&w->walk, w->bytes, (size_t)w->n, at)) != ERR_OK) {
-			w->n = 0;
+	at += v->start;
+	if (at < v->window_at || at + (int64_t)n > v->window_at + v->window_n) {
+		v->window_at = at;
+		v->window_n = i64_min(WINDOW_BYTES, get_read_end(v) - at);
+		ASSERT((int64_t)n <= v->window_n);
+		if ((v->err = log_walk_read(&v->walk, v->window, (size_t)v->window_n, at)))
 			return false;
-		}
 	}
-	memcpy(to, w->bytes + (at - w->at), n);
+	memcpy(to, v->window + (at - v->window_at), n);
 	return true;
+}
+
+static bool is_possible_epoch(void *arg, int64_t offset, int32_t epoch)
+{
+	(void)offset;
+	return epoch >= -1 && epoch <= ((const struct verifier *)arg)->epoch_max;
 }
 
 static void ignore_problem(void *arg, enum segment_file file, int64_t at, const char *what)
@@ -108,81 +120,77 @@ static void ignore_problem(void *arg, enum segment_file file, int64_t at, const 
 }
 
 /* A wrong base offset may show only in the next header, or at the end of the segment. */
-static bool is_followed(const struct plog *l, int32_t segment, struct window *w,
-			const struct verified_run *run)
+static bool is_followed(struct verifier *v, const struct verified_run *run)
 {
-	int64_t next_base = plog_segment_end(l, segment);
+	int64_t next_base = plog_segment_end(v->log, v->segment);
 	uint8_t header[BATCH_HEADER_BYTES];
 	struct batch next;
 
-	if (run->to < l->v[segment].bytes) {
-		if (w->end - run->to < BATCH_HEADER_BYTES ||
-		    !read_window(w, SEGMENT_LOG, run->to - w->start, header, sizeof(header)) ||
+	if (run->to == v->end && run->next_offset == v->bound)
+		return true; /* the next batch may be known to be damaged */
+	if (run->to < v->log->v[v->segment].bytes) {
+		if (v->err || get_read_end(v) - run->to < BATCH_HEADER_BYTES ||
+		    !read_window(v, SEGMENT_LOG, run->to - v->start, header, sizeof(header)) ||
 		    batch_view(&next, header, sizeof(header)) != BATCH_OK)
 			return true;
 		next_base = next.base_offset;
 	}
-	return plog_has_holes(l) ? next_base >= run->next_offset : next_base == run->next_offset;
+	return next_base == run->next_offset ||
+	       (next_base > run->next_offset && plog_has_holes(v->log));
 }
 
-/* Extends the run over the intact batches up to position `end`. */
-static void extend_run(const struct plog *l, int32_t segment, struct window *w, int64_t end,
-		       int64_t bound, struct verified_run *run)
+/* Extends the run over the intact batches. */
+static void extend_run(struct verifier *v, struct verified_run *run)
 {
-	struct segment_source source = { .arg = w,
+	struct segment_source source = { .arg = v,
 					 .base_offset = run->next_offset,
-					 .size = { end - w->start, -1, -1 },
-					 .is_dense = !plog_has_holes(l),
+					 .size = { v->end - v->start, -1, -1 },
+					 .is_dense = !plog_has_holes(v->log),
+					 .is_of_epoch = is_possible_epoch,
 					 .read = read_window,
 					 .problem = ignore_problem };
 	struct verified_run before_last = *run;
 	struct segment_facts facts;
 	struct segment_check check;
 
+	v->window = mem_grow(NULL, (size_t)i64_min(WINDOW_BYTES, get_read_end(v) - v->start));
 	segment_check_begin(&check, &source, &facts);
 	for (bool has_more = true; has_more;) {
 		has_more = segment_check_some(&check, 1);
-		if (w->start + facts.valid_bytes == run->to)
+		if (v->start + facts.valid_bytes == run->to)
 			break;
 		before_last = *run;
-		run->to = w->start + facts.valid_bytes;
+		run->to = v->start + facts.valid_bytes;
 		run->next_offset = facts.next_offset;
 	}
-	if (run->to == end && run->next_offset == bound)
-		return; /* the next batch may be known to be damaged */
-	if (!w->err && !is_followed(l, segment, w, run))
+	if (!is_followed(v, run))
 		*run = before_last;
+	mem_free(v->window);
 }
 
-static enum err verify_batches(const struct plog *l, int32_t segment, int64_t bound,
-			       const struct plog_read *span, struct verified_run *run)
-{
-	int64_t end = span->at + span->n;
-	struct window w = { .start = run->to,
-			    .end = i64_min(end + BATCH_HEADER_BYTES, l->v[segment].bytes) };
-
-	if (l->home.no_wait && end - w.start > SHARD_BYTES_MAX)
-		return ERR_PENDING;
-	plog_walk_span(l, span, &w.walk);
-	w.bytes = mem_grow(NULL, (size_t)i64_min(WINDOW_BYTES, w.end - w.start));
-	extend_run(l, segment, &w, end, bound, run);
-	mem_free(w.bytes);
-	return w.err == ERR_PENDING ? ERR_PENDING : ERR_OK;
-}
-
-enum err plog_verify_span(struct plog *l, int32_t segment, int64_t bound, struct plog_read *span)
+enum err plog_verify_span(struct plog *l, int32_t segment, int64_t bound, int32_t epoch_max,
+			  struct plog_read *span)
 {
 	const struct verified_run *known = find_run(l, segment, span->at);
 	struct verified_run run = { l->v[segment].base, span->at, span->at, span->first_offset };
-	int64_t end = span->at + span->n;
-	enum err e;
+	struct verifier v = { .log = l,
+			      .segment = segment,
+			      .epoch_max = epoch_max,
+			      .bound = bound,
+			      .end = span->at + span->n };
 
-	if (known && known->to > end)
+	if (known && known->to > v.end)
 		return ERR_OK;
 	if (known && known->to > span->at)
 		run = *known;
-	if (run.to < end && (e = verify_batches(l, segment, bound, span, &run)) != ERR_OK)
-		return e;
+	v.start = run.to;
+	if (l->home.no_wait && v.end - v.start > SHARD_BYTES_MAX)
+		return ERR_PENDING;
+	plog_walk_span(l, span, &v.walk);
+	if (v.start < v.end)
+		extend_run(&v, &run);
+	if (v.err == ERR_PENDING)
+		return ERR_PENDING;
 	if (run.to == span->at)
 		return ERR_CORRUPT;
 	if (!l->home.is_snapshot)

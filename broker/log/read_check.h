@@ -1,8 +1,8 @@
 /* read_check.h - verifies batches from the disk before they are sent to a client.
  *
- * Most consumers do not check CRCs, and no CRC covers a base offset, so damage would make them skip
- * or misread records.  Bytes that this process has appended or verified are trusted until a read
- * misses the page cache in their segment: its read-ahead may have loaded any of them again. */
+ * Most consumers do not check CRCs, and no CRC covers offsets and epochs, so damage would make them
+ * skip or misread records.  Bytes that this process has appended or verified are trusted until a
+ * read misses the page cache in their segment: its read-ahead may have loaded them again. */
 #pragma once
 #include "broker/log/log.h"
 
@@ -11,10 +11,17 @@ struct read_check {
 	struct verified_runs *runs; /* heap, or NULL */
 };
 
+/* plog_read_with for a client.  A batch with a leader epoch above epoch_max is damaged. */
+must_check enum err plog_read_verified(struct plog *, int64_t offset, int64_t bound,
+				       int64_t max_bytes, unsigned flags, int32_t epoch_max,
+				       struct plog_read *);
+
+/* ---- for the log's own files ----------------------------------------------------------------- */
+
 /* Shortens the span to the batches before the first damaged one; ERR_CORRUPT if there are none.
  * ERR_PENDING: on a shard, this needs a job. */
 must_check enum err plog_verify_span(struct plog *, int32_t segment, int64_t bound,
-				     struct plog_read *);
+				     int32_t epoch_max, struct plog_read *);
 void plog_note_verified(struct plog *, int32_t segment, const struct plog_read *); /* by a job */
 /* The segment's bytes may come from the disk, or it has been replaced. */
 void plog_distrust_segment(struct plog *, int32_t segment);

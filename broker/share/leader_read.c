@@ -218,12 +218,12 @@ static enum kerr report_read_error(struct share_leader *l, enum err e, int64_t o
 static enum err find_chunk(struct partition *p, int64_t offset, int64_t bound,
 			   struct plog_read *chunk)
 {
-	unsigned flags = PLOG_READ_MIN_ONE | PLOG_READ_RECORDS | scrubbing_get_read_flags(p);
-	enum err e = plog_read_with(p->log, offset, bound, CHUNK_BYTES, flags, chunk);
+	unsigned flags = PLOG_READ_MIN_ONE | PLOG_READ_RECORDS;
+	enum err e = scrubbing_read(p, offset, bound, CHUNK_BYTES, flags, chunk);
 
 	if (chunk->cold && cold_read_is_old(chunk, env_mono_us(p->shard->env))) {
 		file_put(chunk->file);
-		e = plog_read_with(p->log, offset, bound, CHUNK_BYTES, flags, chunk);
+		e = scrubbing_read(p, offset, bound, CHUNK_BYTES, flags, chunk);
 	}
 	cold_read_note_disk(p, chunk);
 	return e;

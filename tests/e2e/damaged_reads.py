@@ -16,7 +16,7 @@ from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.history import equal_replicas
 from lib.share_consumer import ShareConsumer, configure_group
 
-BASE_OFFSET, ATTRIBUTES, VALUE = (7, 0x10), (22, 0x20), (80, 1)  # position in a batch, and bits
+BASE_OFFSET, EPOCH, ATTRIBUTES, VALUE = (7, 0x10), (13, 1), (22, 0x20), (80, 1)  # position in a batch, and bits
 
 
 def write(c, topic, size, n=8):
@@ -51,7 +51,8 @@ def lead_with(c, topic, broker, isr=(1, 2, 3)):
 def consumers_get_no_damaged_batch_of_any_segment():
     cases = {"flag": (ATTRIBUTES, 5000, {}), "large": (VALUE, 400000, {}),
              "closed": (ATTRIBUTES, 400000, {"segment_bytes": 1048576}), "offset": (BASE_OFFSET, 5000, {}),
-             "table": (BASE_OFFSET, 5000, {"cleanup_policy": "compact"}), "shared": (ATTRIBUTES, 5000, {})}
+             "table": (BASE_OFFSET, 5000, {"cleanup_policy": "compact"}), "shared": (ATTRIBUTES, 5000, {}),
+             "epoch": (EPOCH, 5000, {})}
     with Cluster() as c:
         wanted = {}
         for topic, (_, size, configs) in cases.items():

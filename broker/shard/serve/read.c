@@ -297,17 +297,13 @@ static bool read_cached(struct read_call *c, struct read_op *op, const struct pa
 	return true;
 }
 
-static unsigned choose_flags(const struct read_call *c, const struct partition *p, bool min_one)
-{
-	return (min_one ? PLOG_READ_MIN_ONE : 0) | (c->replica < 0 ? PLOG_READ_RECORDS : 0) |
-	       scrubbing_get_read_flags(p);
-}
-
 static void read_records(struct read_call *c, struct read_op *op, struct partition *p, bool min_one,
 			 int64_t budget)
 {
 	const struct replica *r = &p->replica;
 	int64_t bound = read_bound(c, p), max = i64_min(op->max_bytes, budget);
+	unsigned flags =
+		(min_one ? PLOG_READ_MIN_ONE : 0) | (c->replica < 0 ? PLOG_READ_RECORDS : 0);
 	struct read_range range;
 	enum err e = ERR_OK;
 
@@ -325,8 +321,7 @@ static void read_records(struct read_call *c, struct read_op *op, struct partiti
 	if ((op->error = scrubbing_admits(p, range.offset, &bound)) != KERR_NONE)
 		return;
 	if (!read_cached(c, op, p, bound, max))
-		e = plog_read_with(p->log, range.offset, bound, max, choose_flags(c, p, min_one),
-				   &op->data);
+		e = scrubbing_read(p, range.offset, bound, max, flags, &op->data);
 	op->has_rest = op->data.n == 0 || op->data.next_offset < bound;
 	op->has_holes = c->replica >= 0 && plog_has_holes(p->log);
 	op->tombstones_removed_to = i64_min(p->reconcile.tombstones_removed_to, r->high_watermark);

@@ -84,8 +84,7 @@ static enum err read_local(struct replay *r, int64_t offset)
 
 	if (scrubbing_admits(r->p, offset, &bound) != KERR_NONE)
 		return ERR_CORRUPT;
-	return plog_read_with(r->p->log, offset, bound, SLICE_BYTES,
-			      PLOG_READ_MIN_ONE | scrubbing_get_read_flags(r->p), &r->span);
+	return scrubbing_read(r->p, offset, bound, SLICE_BYTES, PLOG_READ_MIN_ONE, &r->span);
 }
 
 /* False: the damage at this offset stays. */

@@ -8,6 +8,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 #include "broker/log/loan.h"
+#include "broker/log/read_check.h"
 #include "common/base/log.h"
 
 #define AGAIN_MS 600000 /* until what nobody has is looked for again */
@@ -189,9 +190,14 @@ bool scrubbing_suspect(struct partition *p, int64_t offset)
 	return true;
 }
 
-unsigned scrubbing_get_read_flags(const struct partition *p)
+enum err scrubbing_read(const struct partition *p, int64_t offset, int64_t bound, int64_t max_bytes,
+			unsigned flags, struct plog_read *out)
 {
-	return is_on(p->shard) ? PLOG_READ_VERIFIED : 0;
+	int32_t epoch_max = i32_max(p->replica.leader_epoch, epoch_cache_latest(&p->epochs));
+
+	return is_on(p->shard)
+		       ? plog_read_verified(p->log, offset, bound, max_bytes, flags, epoch_max, out)
+		       : plog_read_with(p->log, offset, bound, max_bytes, flags, out);
 }
 
 /* ---- what is known --------------------------------------------------------------------------- */

@@ -12,6 +12,7 @@
 #include "common/wire/kerr.h"
 
 struct partition;
+struct plog_read;
 struct shard;
 
 #define SCRUB_URGENT 16
@@ -52,7 +53,9 @@ void scrubbing_care(struct partition *); /* every second */
 void scrubbing_begin(struct shard *);    /* with the next that is due, unless one is under way */
 /* A read at the offset has met damage: requests its repair.  False: there will be none. */
 must_check bool scrubbing_suspect(struct partition *, int64_t offset);
-unsigned scrubbing_get_read_flags(const struct partition *); /* for a client's plog_read_with */
+/* plog_read_verified, or plog_read_with while scrubbing is off. */
+must_check enum err scrubbing_read(const struct partition *, int64_t offset, int64_t bound,
+				   int64_t max_bytes, unsigned flags, struct plog_read *);
 /* May the offset be read?  If so, *bound is lowered to the next damaged place. */
 enum kerr scrubbing_admits(const struct partition *, int64_t offset, int64_t *bound);
 /* False: nothing is lost.  Else in a few words what. */

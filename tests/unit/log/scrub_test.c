@@ -169,16 +169,16 @@ TEST(a_bit_flipped_anywhere_is_found_and_mended)
 }
 
 /* Returns how many bytes a client gets from the start; they must be the original ones. */
-static int64_t read_verified(struct story *s, int64_t max_bytes, enum err *e)
+static int64_t read_verified(struct story *s, int64_t max_bytes, int32_t epoch_max, enum err *e)
 {
-	unsigned flags = PLOG_READ_MIN_ONE | PLOG_READ_RECORDS | PLOG_READ_VERIFIED;
+	unsigned flags = PLOG_READ_MIN_ONE | PLOG_READ_RECORDS;
 	uint8_t *bytes = mem_alloc((size_t)s->n_replica);
 	struct plog_read span = { 0 };
 	int64_t n = 0;
 	size_t got;
 
-	while (!(*e = plog_read_with(s->kit.l, span.next_offset, INT64_MAX, max_bytes, flags,
-				     &span)) &&
+	while (!(*e = plog_read_verified(s->kit.l, span.next_offset, INT64_MAX, max_bytes, flags,
+					 epoch_max, &span)) &&
 	       span.n > 0 && EXPECT(n + span.n <= s->n_replica)) {
 		EXPECT_OK(
 			span.file->ops->read(span.file, bytes + n, (size_t)span.n, span.at, &got));
@@ -190,18 +190,16 @@ static int64_t read_verified(struct story *s, int64_t max_bytes, enum err *e)
 	return n;
 }
 
-/* The log does not know the leader epochs; only the scrubber checks them. */
 static void flip_each_byte_of_batch(struct story *s, const char *path, int index, int64_t start)
 {
-	enum { EPOCH_AT = 12, MAGIC_AT = 16 };
 	int64_t intact = index > 0 ? start - s->kit.v[index - 1].view.size : 0;
 	enum err e;
 
 	for (int64_t at = 0; at < s->kit.v[index].view.size && !test_failed(); at++) {
-		for (int bit = 0; bit < 8 && (at < EPOCH_AT || at >= MAGIC_AT); bit++) {
+		for (int bit = 0; bit < 8; bit++) {
 			flip(s, path, start + at, bit);
 			plog_distrust_all(s->kit.l);
-			int64_t n = read_verified(s, bit % 2 ? 1 : 150 * bit + 1, &e);
+			int64_t n = read_verified(s, bit % 2 ? 1 : 150 * bit + 1, 0, &e);
 
 			if (e != ERR_CORRUPT || n < intact || n > start)
 				FAIL("batch %d, byte %lld, bit %d: %s after %lld bytes", index,
@@ -227,18 +225,19 @@ TEST(a_verified_read_stops_before_any_flipped_bit)
 			flip_each_byte_of_batch(&s, path, i, start);
 			start += s.kit.v[i].view.size;
 		}
-		EXPECT_EQ(read_verified(&s, 1 << 20, &e), s.n_replica);
+		EXPECT_EQ(read_verified(&s, 1 << 20, 1, &e), s.n_replica);
 		EXPECT_OK(e);
 		end(&s);
 	}
 }
 
-static int64_t count_reads(struct story *s, unsigned flags)
+static int64_t count_reads(struct story *s, bool verifies)
 {
 	int64_t before = s->kit.fs.reads;
 	struct plog_read span;
 
-	EXPECT_OK(plog_read_with(s->kit.l, 0, INT64_MAX, 1 << 20, flags, &span));
+	EXPECT_OK(verifies ? plog_read_verified(s->kit.l, 0, INT64_MAX, 1 << 20, 0, 0, &span)
+			   : plog_read_with(s->kit.l, 0, INT64_MAX, 1 << 20, 0, &span));
 	file_put(span.file);
 	return s->kit.fs.reads - before;
 }
@@ -248,14 +247,14 @@ TEST(only_bytes_from_the_disk_are_verified_and_only_once)
 	struct story s;
 
 	begin(&s, 8);
-	(void)count_reads(&s, 0);
-	EXPECT_EQ(count_reads(&s, PLOG_READ_VERIFIED), count_reads(&s, 0));
+	(void)count_reads(&s, false);
+	EXPECT_EQ(count_reads(&s, true), count_reads(&s, false));
 	kit_close(&s.kit);
 	EXPECT_OK(kit_open(&s.kit));
 	for (int round = 0; round < 2; round++) {
-		(void)count_reads(&s, 0);
-		EXPECT(count_reads(&s, PLOG_READ_VERIFIED) > count_reads(&s, 0));
-		EXPECT_EQ(count_reads(&s, PLOG_READ_VERIFIED), count_reads(&s, 0));
+		(void)count_reads(&s, false);
+		EXPECT(count_reads(&s, true) > count_reads(&s, false));
+		EXPECT_EQ(count_reads(&s, true), count_reads(&s, false));
 		plog_distrust_segment(s.kit.l, 0);
 	}
 	end(&s);
