@@ -178,7 +178,7 @@ bool scrubbing_suspect(struct partition *p, int64_t offset)
 
 	if (scrubbing_admits(p, offset, &bound) != KERR_NONE)
 		return true; /* it is known, and scrubbing_care repeats a repair that has failed */
-	/* No follower gets past the damage, so it would never be committed; one of them can lead. */
+	/* No follower gets past uncommitted damage, but one of them can lead. */
 	if (!is_on(p->shard) ||
 	    (offset >= p->replica.high_watermark && replica_isr_count(&p->replica) > 1))
 		return false;

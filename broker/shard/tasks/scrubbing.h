@@ -5,7 +5,7 @@
  * Each log is read about once in log.scrub.interval.ms, and all of them together at no more
  * than log.scrub.bytes.per.second; SCRUB_URGENT times as many where
  * something is damaged.  A read that meets a damaged batch has its segment checked at once.  Until
- * the repair, reads of that place get a retriable error, or CORRUPT_MESSAGE if no replica has it. */
+ * the repair, reads there get a retriable error, or CORRUPT_MESSAGE if no replica has it. */
 #pragma once
 #include "common/base/list.h"
 #include "common/env/env.h"
