@@ -71,6 +71,37 @@ def a_transfer_succeeds_only_if_the_successor_leads():
 
 
 @test
+def a_controller_takes_over_right_after_its_start():
+    """The leader's next heartbeat races with the command, hence the rounds."""
+    with Cluster(1, controllers=3) as c:
+        for was_down_for_long in (False, True) * 3:
+            successor = find_standbys(c)[0]
+            if was_down_for_long:
+                c.kill(successor)
+                wait_for(lambda s=successor: any(row["id"] == s and row["last_heard_ms"] > 400 for row in c.json("quorum", "describe")["items"]),
+                         30, "the leader to miss it")
+            c.weir("local", "restart", str(successor))
+            done = run(c, f"quorum transfer-leader {successor}")
+            c.refresh()
+            expect_eq(done.returncode, 0, done.stderr)
+
+
+@test
+def a_hung_voter_is_not_chosen_as_successor():
+    with Cluster(1, controllers=3) as c:
+        hung = find_standbys(c)[0]
+        c.pause(hung)
+        expect_failure(run(c, f"quorum transfer-leader {hung} --dry-run"))
+        c.resume(hung)
+        for i in range(2):
+            hung, other = find_standbys(c)[i], find_standbys(c)[1 - i]
+            c.pause(hung)
+            expect_eq(run(c, "quorum transfer-leader").returncode, 0, "exit code")
+            c.resume(hung)
+            expect(other not in find_standbys(c), f"{other} does not lead")
+
+
+@test
 def a_transfer_with_no_wait_does_not_check_its_successor():
     with Cluster(1, controllers=3) as c:
         hung = find_standbys(c)[0]

@@ -93,7 +93,7 @@ def planned_operations_log_no_warning() -> None:
             for controller in sorted(c.nodes.keys() - c.brokers.keys()):
                 c.restart(controller)
                 expect_no_warning(c, f"a restart of controller {controller}")
-            wait_for(lambda: c.weir("quorum", "transfer-leader", check=False).returncode == 0, 60, "a transfer")
+            c.weir("quorum", "transfer-leader")
             expect_no_warning(c, "a transfer of the quorum's leadership")
             c.weir("topics", "trim", "t", "--before", "1", "--yes")
             c.weir("replicas", "reassign", "--topics", "t", "--to", "2,3,4", timeout=130)

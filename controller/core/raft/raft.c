@@ -182,7 +182,9 @@ static void take_message(struct raft *r, const struct raft_event *ev, struct raf
 	case RAFT_SNAPSHOT: raft_on_snapshot(r, m, out); break;
 	case RAFT_SNAPSHOT_REPLY: raft_on_snapshot_reply(r, m, out); break;
 	case RAFT_TIMEOUT_NOW:
-		if (r->role == RAFT_FOLLOWER && raft_may_campaign(r)) {
+		/* Before its first append the leader knows only the previous process of this node,
+		 * and the shell may still hold back votes.  The leader repeats the message. */
+		if (r->leader == m->from.id && raft_may_campaign(r)) {
 			/* The vote says so, that voters who have just heard the leader do not
 			 * refuse (4.2.3). */
 			r->is_transfer = true;

@@ -185,8 +185,9 @@ void raft_try_transfer(struct raft *r, struct raft_effects *out)
 		struct raft_peer *p = &r->peers[i];
 
 		/* Sent again with each heartbeat until a vote of a later term is heard: it may get
-		 * lost. */
-		if (p->is_voter && p->who.id == r->transfer_to && p->match == r->log.end)
+		 * lost.  During a probe, `match` may date from before a restart of the peer. */
+		if (p->is_voter && p->who.id == r->transfer_to && p->match == r->log.end &&
+		    p->state == RAFT_REPLICATE)
 			raft_send(r, out, RAFT_TIMEOUT_NOW, p->who);
 	}
 }
@@ -291,7 +292,17 @@ static enum raft_verdict choose_successor(struct raft *r, int32_t *to)
 	return RAFT_OK;
 }
 
-/* Of those that are there the one with the longest log. */
+/* Prefers a voter that responds, then the longer log, then an unbroken connection. */
+static bool is_better_successor(const struct raft *r, const struct raft_peer *a,
+				const struct raft_peer *b)
+{
+	if (is_silent(r, a) != is_silent(r, b))
+		return is_silent(r, b);
+	if (a->match != b->match)
+		return a->match > b->match;
+	return a->state == RAFT_REPLICATE && b->state != RAFT_REPLICATE;
+}
+
 static struct raft_peer *best_voter(struct raft *r)
 {
 	struct raft_peer *best = NULL;
@@ -299,10 +310,7 @@ static struct raft_peer *best_voter(struct raft *r)
 	for (int32_t i = 0; i < r->n_peers; i++) {
 		struct raft_peer *p = &r->peers[i];
 
-		if (!p->is_voter)
-			continue;
-		if (best == NULL || is_silent(r, p) < is_silent(r, best) ||
-		    (is_silent(r, p) == is_silent(r, best) && p->match > best->match))
+		if (p->is_voter && (best == NULL || is_better_successor(r, p, best)))
 			best = p;
 	}
 	return best;

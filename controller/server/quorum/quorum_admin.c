@@ -15,6 +15,7 @@
 
 #define AGAIN_MS 20
 #define SILENCE_MS 1000
+#define SUCCESSOR_MS 1000 /* for one that has just started to respond to the leader */
 #define SIGHT_MS 3000 /* from the start of a controller until the others know it, and some more */
 #define NO_SUCH_VOTER "the quorum has no such voter; to list the controllers: weir quorum"
 
@@ -32,8 +33,9 @@ struct change {
 	struct timer again;
 };
 
-static void transfer(struct change *, int32_t to);
+static void try_transfer(void *arg);
 static void try_change(void *arg);
+static bool awaits_member(const struct change *);
 static bool is_so(enum raft_verdict);
 static bool is_committed(const struct quorum *, const struct change *);
 static void finish(struct change *, int32_t code, const char *message);
@@ -61,13 +63,18 @@ void quorum_change(struct quorum *q, struct rpc *rpc, uint64_t id, const Weir__R
 	c->is_check = m->body_case == WEIR__REQUEST__BODY_CHECK_ADD_VOTER ||
 		      m->body_case == WEIR__REQUEST__BODY_CHECK_REMOVE_VOTER ||
 		      m->body_case == WEIR__REQUEST__BODY_CHECK_TRANSFER_LEADER;
-	timer_init(&c->again, try_change, c);
+	c->began_ms = env_mono_ms(q->env);
 	list_push_back(&q->changes, &c->in_quorum);
 	if (m->body_case == WEIR__REQUEST__BODY_TRANSFER_LEADER ||
 	    m->body_case == WEIR__REQUEST__BODY_CHECK_TRANSFER_LEADER) {
-		transfer(c, (c->is_check ? m->check_transfer_leader : m->transfer_leader)->to);
+		c->op = RAFT_ADD; /* like a new voter, the successor must respond */
+		c->voter.id = (c->is_check ? m->check_transfer_leader : m->transfer_leader)->to;
+		c->until_ms = c->began_ms + SUCCESSOR_MS;
+		timer_init(&c->again, try_transfer, c);
+		try_transfer(c);
 		return;
 	}
+	timer_init(&c->again, try_change, c);
 	if (add) {
 		c->op = RAFT_ADD;
 		c->voter.id = add->id;
@@ -82,22 +89,34 @@ void quorum_change(struct quorum *q, struct rpc *rpc, uint64_t id, const Weir__R
 		timeout_ms = rm->timeout_ms;
 	}
 	c->any_directory = !uuid_of(&directory, &c->voter.directory);
-	c->began_ms = env_mono_ms(q->env);
 	c->until_ms = c->began_ms + timeout_ms;
 	try_change(c);
 }
 
-static void transfer(struct change *c, int32_t to)
+static void try_transfer(void *arg)
 {
+	struct change *c = arg;
+	int32_t to = c->voter.id;
 	struct raft_event ev = { .kind = RAFT_EV_TRANSFER, .peer = to, .is_check = c->is_check };
+	bool has_time = env_mono_ms(c->quorum->env) < c->until_ms;
 	enum raft_verdict verdict;
 
 	if (to == c->quorum->o->id && quorum_leads(c->quorum)) {
 		finish(c, KERR_NONE, "leads already");
 		return;
 	}
+	/* Neither a dry run's verdict nor the choice of a successor may rest on old responses. */
+	if ((c->is_check || to < 0) && has_time && quorum_leads(c->quorum) && awaits_member(c)) {
+		timer_after_ms(c->quorum->env, &c->again, AGAIN_MS);
+		return;
+	}
 	list_remove(&c->in_quorum);
 	verdict = quorum_step(c->quorum, &ev);
+	if ((verdict == RAFT_BEHIND || verdict == RAFT_BUSY) && has_time) {
+		list_push_back(&c->quorum->changes, &c->in_quorum);
+		timer_after_ms(c->quorum->env, &c->again, AGAIN_MS);
+		return;
+	}
 	if (verdict != RAFT_OK) {
 		finish(c, KERR_INVALID_REQUEST,
 		       verdict == RAFT_UNKNOWN  ? NO_SUCH_VOTER
