@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.cluster import NEVER_FENCED, PATIENCE, WEIR, Cluster, expect, expect_eq, main, test, wait_for
@@ -42,6 +43,35 @@ def a_hung_voter_is_no_part_of_a_majority():
             expect_failure(run(c, line.format(other=other)))
             expect_eq(run(c, f"topics create after-{line.split()[1]} --timeout 60").returncode, 0, f"a change after `{line}`")
             c.resume(hung)
+
+
+def run_at_once(c, lines):
+    """Each command starts before the cluster has noticed the fault."""
+    with ThreadPoolExecutor(len(lines)) as pool:
+        return dict(zip(lines, pool.map(lambda line: run(c, line), lines)))
+
+
+@test
+def a_node_that_has_just_hung_is_not_reported_as_up():
+    with Cluster(2, controllers=3) as c:
+        standbys = find_standbys(c)
+        leader = next(node for node in (101, 102, 103) if node not in standbys)
+        for hung in ([leader], [2], None):
+            c.weir("cluster", "health", "--until-healthy")
+            hung = hung or find_standbys(c)
+            for node in hung:
+                c.pause(node)
+            checks = ["cluster health", "cluster health --timeout 1", "cluster health --until-healthy 1s", "cluster check --nagios"]
+            done = run_at_once(c, checks + ["node list"] + (["quorum status", "quorum describe"] if hung != [2] else []))
+            for line, result in done.items():
+                if line in ("node list", "quorum describe"):
+                    rows = [row.split() for row in result.stdout.splitlines()]
+                    expect(not any(row[0] == str(node) and "up" in row for row in rows for node in hung), str(result))
+                else:
+                    expect_failure(result)
+            expect(done["cluster health"].returncode == 1, f"no verdict: {done['cluster health']}")
+            for node in hung:
+                c.resume(node)
 
 
 @test

@@ -327,6 +327,19 @@ void link_refresh(struct cli *cli)
 		drop_link(cli);
 }
 
+enum err link_poll(struct cli *cli, const Weir__Request *request, Weir__Response **out)
+{
+	enum err e = ERR_CLOSED;
+
+	if (cli->link && !cli->link->is_orphan)
+		e = ask_link(cli, request, cli_now_ms() + cli->timeout_ms + ANSWER_SPARE_MS, out);
+	if (!e && (*out)->status->code != KERR_NONE)
+		e = ERR_REFUSED;
+	if (e)
+		drop_link(cli);
+	return e;
+}
+
 enum err link_ask(struct cli *cli, struct addr controller, const Weir__Request *request,
 		  int64_t deadline_ms, Weir__Response **out)
 {

@@ -43,6 +43,9 @@ must_check int link_try(struct cli *, const Weir__Request *, const char *what, b
 /* Reports a response that does not match its request, and returns the exit code. */
 int link_fail_unexpected(struct cli *, const char *what);
 
+/* One request on the connection that the last call has used, without a message or a retry.  An
+ * error or a refusal closes the connection. */
+must_check enum err link_poll(struct cli *, const Weir__Request *, Weir__Response **);
 /* As link_call, but to one given controller and without a message: for callers that poll. */
 must_check enum err link_ask(struct cli *, struct addr controller, const Weir__Request *,
 			     int64_t deadline_ms, Weir__Response **);

@@ -83,7 +83,7 @@ int cmd_cluster_check(struct cli *cli)
 	bool nagios = cli_switch(cli, "nagios");
 	struct health h;
 	struct view v;
-	int code = health_load_view(cli, METADATA_BASIC, &v);
+	int code = health_load_fresh_view(cli, METADATA_BASIC, &v);
 
 	if (code) {
 		if (nagios)

@@ -43,12 +43,18 @@ static int cmd_cluster_health(struct cli *cli)
 		return CLI_USAGE;
 	cli->connect_until_ms = wait_ms > 0 ? began_ms + wait_ms : 0;
 	mark = arena_mark(&cli->mem);
-	for (;; arena_release(&cli->mem, mark)) {
-		if ((code = health_load_view(cli, METADATA_BASIC, &v)))
+	/* New heartbeats take time, so only the check that may be printed waits for them. */
+	for (bool is_fresh = wait_ms == 0;; arena_release(&cli->mem, mark)) {
+		bool is_over;
+
+		if ((code = is_fresh ? health_load_fresh_view(cli, METADATA_BASIC, &v)
+				     : health_load_view(cli, METADATA_BASIC, &v)))
 			return code;
 		health_judge(cli, &v, &h);
-		if (h.is_well || cli->only_part || cli_now_ms() >= began_ms + wait_ms)
+		is_over = h.is_well || cli->only_part || cli_now_ms() >= began_ms + wait_ms;
+		if (is_over && is_fresh)
 			break;
+		is_fresh = is_over;
 		view_fini(&v);
 		cli_sleep_ms(pause_ms(cli_now_ms() - began_ms));
 	}

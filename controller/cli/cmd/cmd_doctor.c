@@ -254,7 +254,7 @@ static int cmd_doctor(struct cli *cli)
 	};
 	struct doctor d = { .worst = GRADE_OK };
 	struct view v;
-	int code = health_load_view(cli, METADATA_BASIC, &v);
+	int code = health_load_fresh_view(cli, METADATA_BASIC, &v);
 
 	if (code)
 		return code;

@@ -74,7 +74,7 @@ int cmd_node_list(struct cli *cli)
 	struct view v;
 	int code;
 
-	if ((code = health_load_view(cli, METADATA_COMPLETE, &v)))
+	if ((code = health_load_fresh_view(cli, METADATA_COMPLETE, &v)))
 		return code;
 	if (!(code = node_list_load(cli, &v, &list)))
 		code = print_nodes(cli, &v, &list);

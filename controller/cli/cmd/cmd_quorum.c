@@ -36,7 +36,7 @@ static int cmd_quorum_describe(struct cli *cli)
 	const Weir__Quorum *q;
 	struct timespec now;
 	struct out o;
-	int code = quorum_load(cli, &q);
+	int code = quorum_load_fresh(cli, &q);
 
 	if (code)
 		return code;
@@ -63,7 +63,7 @@ static int cmd_quorum_status(struct cli *cli)
 	const Weir__Quorum *q;
 	struct json j = { 0 };
 	int32_t alive, voters;
-	int code = quorum_load(cli, &q);
+	int code = quorum_load_fresh(cli, &q);
 
 	if (code)
 		return code;

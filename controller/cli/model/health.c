@@ -37,6 +37,15 @@ static bool awaits_reports(const struct cli *cli, struct view *v, int64_t waited
 	return brokers.gap ? waited_ms < SETTLE_MS : must_be_fresh && brokers.age_ms >= waited_ms;
 }
 
+/* A short --timeout must not let a report from before the command pass for a new one. */
+static void discard_old_reports(const Weir__ControllerState *c, int64_t waited_ms)
+{
+	for (size_t i = 0; i < c->n_brokers; i++)
+		if (i64_max(c->brokers[i]->report_age_ms, c->brokers[i]->last_contact_ms) >=
+		    waited_ms)
+			c->brokers[i]->is_report_late = true;
+}
+
 static int load_view(struct cli *cli, enum metadata_need need, struct view *v, bool must_be_fresh)
 {
 	int64_t began_ms = cli_now_ms(), waited_ms = 0;
@@ -48,6 +57,8 @@ static int load_view(struct cli *cli, enum metadata_need need, struct view *v, b
 		cli_sleep_ms(SETTLE_STEP_MS);
 		waited_ms = cli_now_ms() - began_ms;
 	}
+	if (!code && must_be_fresh && waited_ms >= cli->timeout_ms)
+		discard_old_reports(v->controller, waited_ms);
 	return code;
 }
 
@@ -56,19 +67,24 @@ int health_load_view(struct cli *cli, enum metadata_need need, struct view *v)
 	return load_view(cli, need, v, false);
 }
 
+static bool needs_voters(const struct cli *cli, struct view *v)
+{
+	struct health_facts facts = health_get_facts(cli, v);
+
+	return v->controller->n_voters > 1 && !cli_flag(cli, "saved") &&
+	       !evidence_assess_controller(&v->mem, &facts).gap;
+}
+
 int health_load_fresh_view(struct cli *cli, enum metadata_need need, struct view *v)
 {
-	int code = load_view(cli, need, v, true);
-	bool has_changed;
+	for (int i = 0; i < QUORUM_ATTEMPTS; i++) {
+		int code = load_view(cli, need, v, true);
 
-	if (code || !view_is_current(v) || v->controller->n_voters < 2 || cli->only_part ||
-	    cli_flag(cli, "saved"))
-		return code;
-	code = quorum_await_responses(cli, &has_changed);
-	if (!code && !has_changed)
-		return CLI_OK;
-	view_fini(v);
-	return code ? code : load_view(cli, need, v, true);
+		if (code || !needs_voters(cli, v) || quorum_confirm_voters(cli, v->controller))
+			return code;
+		view_fini(v);
+	}
+	return quorum_fail_unsettled(cli);
 }
 
 void health_judge(struct cli *cli, const struct view *v, struct health *h)

@@ -81,35 +81,96 @@ int64_t quorum_lag(const Weir__Quorum *q)
 	return lag;
 }
 
-static bool awaits_voter(const Weir__Quorum *q, int64_t since_ms)
+/* A new leader assumes contact with every member, so the period must lie within its epoch.  Ages
+ * are compared, because the leader's clock may jump. */
+static bool has_responded(const Weir__Quorum *q, const Weir__QuorumMember *m, int64_t within_ms)
 {
-	for (size_t i = 0; i < q->n_members; i++) {
-		const Weir__QuorumMember *m = q->members[i];
+	const Weir__QuorumMember *leader = leader_of(q);
 
-		if (m->is_voter && m->id != q->leader && quorum_is_up(q, m) &&
-		    m->last_fetch_ms <= since_ms)
+	return m == leader || leader->last_fetch_ms - m->last_fetch_ms < within_ms;
+}
+
+static bool awaits_member(const Weir__Quorum *q, int64_t waited_ms)
+{
+	for (size_t i = 0; i < q->n_members; i++)
+		if (quorum_is_up(q, q->members[i]) && !has_responded(q, q->members[i], waited_ms))
 			return true;
-	}
 	return false;
 }
 
-int quorum_await_responses(struct cli *cli, bool *has_changed)
+/* An epoch ends the wait within SILENT_MS: each member has then responded, or is silent. */
+int quorum_load_fresh(struct cli *cli, const Weir__Quorum **out)
 {
-	int64_t deadline_ms = cli_now_ms() + 2 * SILENT_MS; /* the leader's clock may jump */
-	const Weir__Quorum *first, *q;
-	int code = quorum_load(cli, &first);
+	int64_t epoch = -1, since_ms = 0, waited_ms = 0;
+	int n_epochs = 0, code;
 
-	*has_changed = true;
-	if (code || !leader_of(first))
-		return code;
-	for (q = first;
-	     awaits_voter(q, leader_of(first)->last_fetch_ms) && cli_now_ms() < deadline_ms;) {
+	while (!(code = quorum_load(cli, out))) {
+		if ((*out)->epoch != epoch) {
+			if (n_epochs++ == QUORUM_ATTEMPTS)
+				return quorum_fail_unsettled(cli);
+			epoch = (*out)->epoch;
+			since_ms = cli_now_ms();
+			waited_ms = 0;
+		}
+		if (!awaits_member(*out, waited_ms))
+			break;
 		cli_sleep_ms(POLL_MS);
-		if ((code = quorum_load(cli, &q)))
-			return code;
+		waited_ms = cli_now_ms() - since_ms;
 	}
-	*has_changed = q->epoch != first->epoch || quorum_alive(q) < quorum_voters(q);
-	return CLI_OK;
+	return code;
+}
+
+static bool counts_as_up(const Weir__ControllerState *c, int32_t id)
+{
+	bool is_up = false;
+
+	for (size_t i = 0; i < c->n_voters; i++)
+		is_up |= c->voters[i] == id;
+	for (size_t i = 0; i < c->n_silent_voters; i++)
+		is_up &= c->silent_voters[i] != id;
+	return is_up;
+}
+
+bool quorum_confirm_voters(struct cli *cli, const Weir__ControllerState *c)
+{
+	Weir__DescribeQuorum describe = WEIR__DESCRIBE_QUORUM__INIT;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	int64_t since_ms = cli_now_ms();
+
+	request.body_case = WEIR__REQUEST__BODY_DESCRIBE_QUORUM;
+	request.describe_quorum = &describe;
+	for (int64_t waited_ms = 0;; waited_ms = cli_now_ms() - since_ms) {
+		Weir__Response *response;
+		const Weir__Quorum *q;
+		bool is_confirmed = true;
+
+		if (link_poll(cli, &request, &response) ||
+		    response->body_case != WEIR__RESPONSE__BODY_QUORUM)
+			return false;
+		q = response->quorum;
+		if (!leader_of(q) || q->leader != c->id || q->epoch != c->epoch)
+			return false;
+		for (size_t i = 0; i < q->n_members; i++) {
+			const Weir__QuorumMember *m = q->members[i];
+
+			if (!m->is_voter || !counts_as_up(c, m->id))
+				continue;
+			if (!quorum_is_up(q, m))
+				return false;
+			is_confirmed &= has_responded(q, m, waited_ms);
+		}
+		if (is_confirmed)
+			return true;
+		cli_sleep_ms(POLL_MS);
+	}
+}
+
+int quorum_fail_unsettled(struct cli *cli)
+{
+	return cli_fail(cli, CLI_UNREACHABLE,
+			"it is unknown which voters respond: the quorum changed during each of %d "
+			"attempts to check them; see: weir events",
+			QUORUM_ATTEMPTS);
 }
 
 int quorum_await_leader(struct cli *cli, int32_t id, int64_t after_epoch, int64_t wait_ms)

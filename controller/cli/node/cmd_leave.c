@@ -126,7 +126,7 @@ static int check_quorum(struct removal *r, bool *is_voter, int32_t *spare)
 {
 	const Weir__QuorumMember *member;
 	const Weir__Quorum *q;
-	int code = quorum_load(r->cli, &q);
+	int code = quorum_load_fresh(r->cli, &q);
 
 	*spare = -1;
 	member = code ? NULL : roster_find_member(q, r->host->controller);

@@ -38,7 +38,9 @@ def tiering_begins_after_the_last_upgrade_and_then_keeps_the_release_out():
         write_records(c, "t", range(100))
         for node in (1, 101, 102):
             c.restart_as(WEIR, node)
-        wait_for(lambda: c.weir("quorum", "transfer-leader", "101", check=False).returncode == 0, 60, "101 to lead")
+        # 103 may lead, and this release refuses a successor that has not responded yet.
+        wait_for(lambda: c.weir("quorum", "status", check=False).returncode == 0, 60, "all voters to respond")
+        c.weir("quorum", "transfer-leader", "101")
         c.weir("configs", "set", "topics/table", "segment.ms=900000")
         os.mkdir(f"{c.dir}/store")
         for broker, cause in ((1, "broker 2 has no object store"), (2, "every controller must run")):

@@ -24,7 +24,9 @@ def expect_refusal(c, source, words, leader=None):
 
 
 def lead_quorum(c, node):
-    wait_for(lambda: c.weir("quorum", "transfer-leader", str(node), check=False).returncode == 0, 30, f"{node} to lead")
+    """A leader of this release refuses a successor that has not responded yet."""
+    wait_for(lambda: c.weir("quorum", "status", check=False).returncode == 0, 30, "all voters to respond")
+    c.weir("quorum", "transfer-leader", str(node))
 
 
 def start_old(c, node):
