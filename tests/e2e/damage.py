@@ -5,12 +5,13 @@ import glob
 import os
 import random
 import shutil
+import signal
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import live
 from lib.clients import producer, send_ok, values
-from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import PATIENCE, Cluster, expect, expect_eq, is_alive, main, test, wait_for
 from lib.history import equal_replicas
 
 SEED = int(os.environ.get("CHAOS_SEED", "0")) or random.SystemRandom().randrange(1, 1 << 31)
@@ -115,6 +116,35 @@ def a_damaged_last_header_is_found_after_a_clean_stop():
         for topic in positions.keys() - {"alone"}:
             c.wait_isr(topic, [1, 2, 3])
             equal_replicas(c, topic)
+
+
+@test
+def a_loss_is_not_exact_if_the_only_complete_replica_is_damaged():
+    """Broker 2 has fallen behind.  The preview reads the files of whichever broker is down."""
+    def preview_loss():
+        wait_for(lambda: c.partition("t")["leader"] < 0, 20, "the partition to wait for the operator")
+        return [row["lost"] for row in c.json("leaders", "elect", "t-0", "--unclean", "--dir", c.dir, check=False)["items"]]
+
+    with Cluster() as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1)
+        p = producer(c)
+        send_ok(p, "t", b"x")
+        c.kill(2)
+        c.wait_isr("t", [1])
+        for _ in range(4):
+            send_ok(p, "t", b"x")
+        os.kill(c.nodes[1]["pid"], signal.SIGTERM)
+        wait_for(lambda: not is_alive(c.nodes[1]["pid"]), 60, "broker 1 to stop")
+        c.weir("local", "restart", "2", "--timeout", "2s", check=False)
+        c.refresh()
+        expect_eq(preview_loss(), [4], "the loss while the files of broker 1 are whole")
+        poke(active(c, 1), os.path.getsize(active(c, 1)) // 5 * 4 + 9, b"\1")
+        losses = preview_loss()
+        c.kill(2)
+        c.weir("local", "restart", "1", "--timeout", "2s", check=False)
+        c.refresh()
+        wait_for(lambda: not c.partition("t")["elr"], 20, "broker 1 to report its damage")
+        expect_eq(losses + preview_loss(), [None, None], "the loss with damaged files, and after their broker has started")
 
 
 @test

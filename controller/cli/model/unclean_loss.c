@@ -28,10 +28,17 @@ struct candidates {
 	struct image_ids silent;  /* replicas that do not answer */
 	struct image_ids missing; /* those of them whose broker runs without their directory */
 	int64_t best_end, best_newest_ms;
-	bool has_damage; /* all replicas respond, and still none may lead */
+	bool has_complete_log; /* a member of the ISR or ELR was measured to its end */
 };
 
-/* A dead replica of a local cluster can be read where it lies.  False: there are no files of it. */
+/* Any other replica may lack committed records. */
+static bool is_eligible(const struct image_partition *p, int32_t broker)
+{
+	return image_ids_has(&p->isr, broker) || image_ids_has(&p->elr, broker);
+}
+
+/* A dead replica of a local cluster can be read where it lies.  False: there are no files of it, or
+ * they cannot be read to their end. */
 static bool read_files(struct cli *cli, const struct view *v, int32_t broker, const char *partition,
 		       struct candidates *to)
 {
@@ -47,13 +54,15 @@ static bool read_files(struct cli *cli, const struct view *v, int32_t broker, co
 	while (!(e = partition_reader_next(&r))) {
 		const struct batch *b = partition_reader_batch(&r);
 
+		if (!batch_crc_ok(b) || b->base_offset < end)
+			break;
 		end = batch_last_offset(b) + 1;
 		newest_ms = i64_max(newest_ms, b->max_timestamp_ms);
 	}
 	partition_reader_close(&r);
 	to->best_end = i64_max(to->best_end, end);
 	to->best_newest_ms = i64_max(to->best_newest_ms, newest_ms);
-	return true;
+	return e == ERR_NOT_FOUND && r.n_segments > 0;
 }
 
 static bool ask_offset(struct cli *cli, const struct image_broker *b, struct str topic,
@@ -115,12 +124,13 @@ static void ask_candidates(struct cli *cli, const struct view *v, const struct i
 		}
 		c.answers = b && !b->is_fenced &&
 			    ask_offset(cli, b, t->name, partition, LIST_LATEST, &c.end, &ignored);
-		if (!c.answers && read_files(cli, v, c.broker, name, out))
-			continue;
-		if (!c.answers) {
+		if (!c.answers && !read_files(cli, v, c.broker, name, out)) {
 			out->silent.v[out->silent.n++] = c.broker;
 			continue;
 		}
+		out->has_complete_log |= is_eligible(p, c.broker);
+		if (!c.answers)
+			continue;
 		if (!ask_offset(cli, b, t->name, partition, LIST_MAX_TIMESTAMP, &ignored,
 				&c.newest_ms))
 			c.newest_ms = -1;
@@ -128,7 +138,6 @@ static void ask_candidates(struct cli *cli, const struct view *v, const struct i
 		out->best_newest_ms = i64_max(out->best_newest_ms, c.newest_ms);
 		out->v[out->n++] = c;
 	}
-	out->has_damage = out->n == p->replicas.n;
 	if (out->n == 0)
 		add_missing_candidates(cli, v, t->name, partition, out);
 	add_remote_log(remote_log_find(v->image, t->id, partition), out);
@@ -145,7 +154,7 @@ static void time_cell(struct out *o, int64_t ms)
 /* A silent replica may have more records than are visible, and a damaged one had more. */
 static bool is_loss_exact(const struct candidates *all)
 {
-	return all->silent.n == 0 && !all->has_damage;
+	return all->silent.n == 0 && all->has_complete_log;
 }
 
 static void loss_cells(struct out *o, const struct candidates *all, int64_t lost)
@@ -220,10 +229,10 @@ static void partition_rows(struct out *o, const struct view *v, const struct ima
 			"%s: broker %s does not respond: records that only it holds cannot be "
 			"counted\n",
 			name, text_of_ids(o->cli, all.silent.v, all.silent.n));
-	else if (all.has_damage)
+	else if (!all.has_complete_log)
 		fprintf(stderr,
-			"%s: all replicas respond, but none is known to be complete: records that "
-			"were damaged or removed cannot be counted\n",
+			"%s: no replica is known to be complete: records that were damaged or "
+			"removed cannot be counted\n",
 			name);
 }
 
