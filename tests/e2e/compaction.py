@@ -92,6 +92,29 @@ def a_table_stays_small_and_whole():
 
 
 @test
+def verify_finds_a_batch_that_compaction_has_not_removed():
+    with Cluster(conf=FAST) as c:
+        c.create("t", [[1, 2, 3]], cleanup_policy="compact")
+        write(c, "t", {}, 100, 10, random.Random(1))
+        c.weir("topics", "compact", "t", timeout=60)
+        p = producer(c)
+        for _ in range(3):
+            p.produce("t", b"x", "k1")
+            expect_eq(p.flush(30), 0, "records without a response")
+        wait_for(lambda: c.weir("partitions", "verify", "t", "--dir", c.dir, check=False).returncode == 0, 30, "equal replicas")
+        c.kill(3)
+        with open(max(glob.glob(c.log_dir(3, "t") + "/*.log")), "r+b") as segment:
+            whole = segment.read()
+            segment.seek(0)
+            segment.truncate(segment.write(whole[len(whole) // 3:]))
+            segment.flush()
+            done = c.weir("partitions", "verify", "t", "--dir", c.dir, check=False)
+            segment.seek(0)
+            segment.write(whole)
+        expect(done.returncode == 1 and "offset 100 differs" in done.stderr, str(done))
+
+
+@test
 def nothing_is_lost_when_brokers_are_killed_meanwhile():
     with Cluster(conf=FAST) as c:
         c.create("t", delete_retention_ms=1000, **TABLE)

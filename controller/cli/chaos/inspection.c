@@ -72,6 +72,8 @@ static enum history_outcome compare_files(struct local *local, const struct imag
 					p->topic->name.at, p->number)
 				   .at;
 	const char *dirs[COMPARE_REPLICAS_MAX];
+	struct compare_order order = { dirs, replicas->n, p->at.hw,
+				       image_partition(p->topic, p->number)->leader_epoch };
 	struct compare_result result;
 	enum err e;
 
@@ -81,7 +83,7 @@ static enum history_outcome compare_files(struct local *local, const struct imag
 	}
 	for (int32_t i = 0; i < replicas->n; i++)
 		dirs[i] = local_partition_dir(local, replicas->v[i], name);
-	if ((e = compare_replicas(local->cli, dirs, replicas->n, p->at.hw, &result)))
+	if ((e = compare_replicas(local->cli, &order, &result)))
 		text_printf(why, "a replica cannot be read: %s", err_text(e));
 	else if (!result.same)
 		text_printf(why, "%s", result.why);

@@ -213,7 +213,10 @@ const struct cmd partitions_commands[] = {
 	  "compare the replicas' logs below the high watermark",
 	  "Reads the files of a local cluster and compares them byte by byte, up to the high\n"
 	  "watermark that the leaders report. The brokers may be running. Exit code 1 if a byte\n"
-	  "differs or a replica is missing.",
+	  "differs or a replica is missing. Replicas of a compacted topic must agree on the "
+	  "latest\n"
+	  "value of each key, and on the current leader's records in the last segment. A note\n"
+	  "counts the older records that only some replicas still have.",
 	  "weir partitions verify orders", .json = JSON_COMPARISONS, .complete = COMPLETE_TOPICS,
 	  .run = cmd_partitions_verify, .flags = { FLAGS_LOCAL } },
 	{ "partitions resolve", "[TOPIC-PARTITION...]", 0, CLI_ARGS_MAX,

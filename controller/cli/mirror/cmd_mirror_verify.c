@@ -15,9 +15,8 @@
 
 #include <stdio.h>
 
-#define KEY_SLOTS_MAX ((size_t)1 << 22) /* 128 MiB: three million keys for each pass */
-#define PARTITION_STEPS 1000            /* of progress */
-#define SYNC_WAIT_MS 5000               /* for new partitions and configs to arrive */
+#define PARTITION_STEPS 1000 /* of progress */
+#define SYNC_WAIT_MS 5000    /* for new partitions and configs to arrive */
 #define SYNC_POLL_MS 250
 
 enum { CONFIG_OF_TOPIC = 1 }; /* DescribeConfigs' config_source */
@@ -188,7 +187,7 @@ static void find_late_writes(struct verify_reader reader[VERIFY_SIDES], int64_t 
 	struct verify_rules rules = { .is_compacted = is_compacted,
 				      .start = first,
 				      .end = first + 1,
-				      .key_slots_max = KEY_SLOTS_MAX };
+				      .key_slots_max = VERIFY_KEY_SLOTS_MAX };
 	struct verify_result later;
 
 	if (source->end <= i64_max(copied_end, source->start))
@@ -211,7 +210,7 @@ static void verify_partition(struct verification *v, const struct image_topic *t
 		.has_failed_over = t->mirror->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILED_OVER,
 		.start = m->gap_end,
 		.end = is_switched(t) ? m->copied_end : INT64_MAX,
-		.key_slots_max = KEY_SLOTS_MAX,
+		.key_slots_max = VERIFY_KEY_SLOTS_MAX,
 	};
 	struct verify_reader reader[VERIFY_SIDES];
 	const struct verify_session *failed;

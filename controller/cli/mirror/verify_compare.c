@@ -29,15 +29,20 @@ struct comparison {
 
 struct wording {
 	const char *damaged[VERIFY_SIDES], *only_on[VERIFY_SIDES];
+	const char *newer_value_on[VERIFY_SIDES];
 };
 static const struct wording mirror_wording = {
 	{ "the source's batch is damaged", "the copy's batch is damaged" },
 	{ "the copy lacks a record that the source has",
 	  "the copy has a record that the source lacks" },
+	{ "the copy lacks the latest value of a key",
+	  "the source lacks the copy's latest value of a key" },
 };
 static const struct wording replica_wording = {
 	{ "the first replica's batch is damaged", "the second replica's batch is damaged" },
 	{ "the second replica lacks it", "the first replica lacks it" },
+	{ "it is the latest value of its key only in the first replica",
+	  "it is the latest value of its key only in the second replica" },
 };
 
 static enum step report(struct comparison *c, int64_t offset, const char *why)
@@ -110,13 +115,23 @@ static void track_key(struct comparison *c, enum verify_side side, const struct 
 }
 
 /* Compaction never passes the last stable offset, which the side reported with its batches. */
+static bool may_be_compacted(const struct comparison *c, enum verify_side side, int64_t offset)
+{
+	const struct verify_tail *tail = c->rules->uncompacted;
+
+	if (tail && offset >= tail->start && c->log[side]->batch.leader_epoch == tail->leader_epoch)
+		return false;
+	return c->rules->is_compacted && offset < c->log[!side]->stable_end;
+}
+
 static enum step take_lone_record(struct comparison *c, enum verify_side side,
 				  const struct record *r)
 {
-	if (!c->rules->is_compacted || r->offset >= c->log[!side]->stable_end)
+	if (!may_be_compacted(c, side, r->offset))
 		return report(c, r->offset, c->wording->only_on[side]);
 	track_key(c, side, r);
-	return c->tracks_keys || c->rules->are_replicas ? STEP_ON : STEP_NEEDS_KEYS;
+	c->result.lone_records++;
+	return c->tracks_keys ? STEP_ON : STEP_NEEDS_KEYS;
 }
 
 static enum step take_record_pair(struct comparison *c, const struct record_cursor r[VERIFY_SIDES])
@@ -238,7 +253,7 @@ static void seek_log(struct verify_log *log, int64_t position, int64_t decided_e
 static void start_walk(struct comparison *c, bool needs[VERIFY_SIDES])
 {
 	c->result.start = i64_min(c->result.start, c->result.end);
-	c->result.batches = c->result.records = c->result.bytes = 0;
+	c->result.batches = c->result.records = c->result.bytes = c->result.lone_records = 0;
 	verify_keys_clear(&c->keys);
 	for (int side = 0; side < VERIFY_SIDES; side++) {
 		seek_log(c->log[side], c->result.start, c->stable_end, c->result.end);
@@ -302,7 +317,8 @@ static enum step walk_logs(struct comparison *c)
 
 /* ---- keys ------------------------------------------------------------------------------------ */
 
-/* A side may have removed a value because of a newer one beyond the compared range. */
+/* A side may have removed a value because of a newer one beyond the compared range.  For replicas,
+ * that range ends before a batch that crosses its end. */
 static enum step excuse_newer_keys(struct comparison *c, enum verify_side side)
 {
 	struct verify_log *log = c->log[side];
@@ -317,19 +333,18 @@ static enum step excuse_newer_keys(struct comparison *c, enum verify_side side)
 		if (read != VERIFY_READ_BATCH)
 			return read == VERIFY_READ_FAILED ? STEP_FAILED : STEP_DONE;
 		for (open_cursor(c, side, &r); r.has_record; advance_cursor(&r))
-			if (r.record.offset >= c->stable_end && is_keyed_data(log, &r.record))
+			if ((r.record.offset >= c->stable_end || c->rules->are_replicas) &&
+			    is_keyed_data(log, &r.record))
 				verify_keys_excuse(&c->keys, r.record.key);
 	}
 	return STEP_DONE;
 }
 
-static const char *describe_key_difference(const struct verify_key *key)
+static const char *describe_key_difference(const struct comparison *c, const struct verify_key *key)
 {
-	if (key->latest[VERIFY_SOURCE] > key->latest[VERIFY_COPY])
-		return "the copy lacks the latest value of a key";
-	return key->latest[VERIFY_SOURCE] == VERIFY_NO_VALUE
-		       ? "the copy has a value for a key that has none at the source"
-		       : "the source lacks the copy's latest value of a key";
+	if (!c->rules->are_replicas && key->latest[VERIFY_SOURCE] == VERIFY_NO_VALUE)
+		return "the copy has a value for a key that has none at the source";
+	return c->wording->newer_value_on[key->latest[VERIFY_COPY] > key->latest[VERIFY_SOURCE]];
 }
 
 static enum step compare_keys(struct comparison *c)
@@ -354,7 +369,7 @@ static enum step compare_keys(struct comparison *c)
 		}
 	} while (verify_keys_next_slice(&c->keys));
 	c->may_be_transient = first_offset < INT64_MAX;
-	return c->may_be_transient ? report(c, first_offset, describe_key_difference(&first))
+	return c->may_be_transient ? report(c, first_offset, describe_key_difference(c, &first))
 				   : STEP_DONE;
 }
 

@@ -30,22 +30,32 @@ struct verify_log {
 	bool is_aborted;
 };
 
+/* The batches of that epoch from that offset on. */
+struct verify_tail {
+	int64_t start;
+	int32_t leader_epoch;
+};
+
+#define VERIFY_KEY_SLOTS_MAX ((size_t)1 << 22) /* 128 MiB: three million keys for each pass */
+
 struct verify_rules {
 	bool is_compacted;
-	bool are_replicas;    /* of one partition: the latest values of keys are not compared */
+	bool are_replicas;    /* of one partition */
 	bool has_failed_over; /* the copy may end with abort markers of its own */
 	int64_t start, end;   /* only offsets in this range were copied */
 	size_t key_slots_max;
+	const struct verify_tail *uncompacted; /* both sides must have it whole; may be NULL */
 };
 
 enum verify_verdict { VERIFY_SAME, VERIFY_DIFFERENT, VERIFY_FAILED };
 struct verify_result {
 	enum verify_verdict verdict;
-	int64_t start, end;     /* the range that both sides have */
+	int64_t start, end;              /* the range that both sides have */
 	int64_t batches, records, bytes; /* compared, as the copy has them */
-	int64_t lag;            /* offsets of the source beyond the range; 0 after a switch */
-	int64_t offset;         /* of the first difference */
-	const char *why;        /* static text about it */
+	int64_t lone_records; /* on one side only, as compaction explains; not compared */
+	int64_t lag;          /* offsets of the source beyond the range; 0 after a switch */
+	int64_t offset;       /* of the first difference */
+	const char *why;      /* static text about it */
 };
 
 struct verify_result verify_compare(struct verify_log *source, struct verify_log *copy,

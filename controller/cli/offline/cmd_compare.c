@@ -49,13 +49,14 @@ static int present(const char *name, const char *const *dirs, int n, const char 
 
 /* One partition compared and put into the table; a difference is told on stderr. */
 static bool compare_one(struct out *o, const char *name, const char *const *dirs, int n,
-			int64_t bound)
+			int64_t bound, int32_t leader_epoch)
 {
 	struct compare_result r = { .same = true };
 	const char *there[COMPARE_REPLICAS_MAX];
 	int n_there = present(name, dirs, n, there);
-	enum err e = n_there ? compare_replicas(o->cli, there, n_there, bound, &r) : ERR_OK;
 	bool is_whole = n_there == n;
+	struct compare_order order = { there, n_there, bound, is_whole ? leader_epoch : -1 };
+	enum err e = n_there ? compare_replicas(o->cli, &order, &r) : ERR_OK;
 	const char *verdict = e           ? "unreadable"
 			      : !r.same   ? "DIFFERENT"
 			      : !is_whole ? "missing"
@@ -78,6 +79,11 @@ static bool compare_one(struct out *o, const char *name, const char *const *dirs
 		fprintf(stderr,
 			"%s: the files end at %" PRId64 ", below the high watermark %" PRId64 "\n",
 			name, r.to, bound);
+	else if (r.lone_records > 0)
+		fprintf(stderr,
+			"note: %s is compacted: the latest value of each key is equal, but %" PRId64
+			" or more other records are not on every replica, and were not compared\n",
+			name, r.lone_records);
 	return !e && r.same && is_whole && r.to >= bound;
 }
 
@@ -192,7 +198,7 @@ static bool compare_named(struct out *o, const char *name, int64_t below)
 	}
 	for (int i = 0; i < o->cli->n_args; i++)
 		dirs[i] = arena_printf(&o->cli->mem, "%s/%s", o->cli->args[i], name).at;
-	return compare_one(o, name, dirs, o->cli->n_args, bound);
+	return compare_one(o, name, dirs, o->cli->n_args, bound, -1);
 }
 
 int cmd_log_compare(struct cli *cli)
@@ -242,7 +248,7 @@ static bool verify_one(struct out *o, struct local *l, const struct partition_of
 	}
 	for (int32_t i = 0; i < part->replicas.n; i++)
 		dirs[i] = local_partition_dir(l, part->replicas.v[i], name);
-	return compare_one(o, name, dirs, part->replicas.n, p->at.hw);
+	return compare_one(o, name, dirs, part->replicas.n, p->at.hw, part->leader_epoch);
 }
 
 static int verify_all(struct cli *cli, struct local *l, const struct view *v, struct out *o)

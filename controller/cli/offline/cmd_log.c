@@ -346,7 +346,8 @@ const struct cmd log_commands[] = {
 	  "compare the replicas' files byte by byte; needs no server",
 	  "Each LOGDIR is a broker's log directory. The logs are compared up to the high\n"
 	  "watermark in replication-offset-checkpoint, or up to --below. Exit code 1 if a byte\n"
-	  "differs or a LOGDIR lacks a partition that another one has.",
+	  "differs or a LOGDIR lacks a partition that another one has. Compacted logs must agree\n"
+	  "on the latest value of each key; a note counts the records that only some still have.",
 	  "weir log compare b1/data b2/data b3/data --partition orders-0 --below 1200",
 	  .json = JSON_COMPARISONS, .complete = COMPLETE_FILES, .run = cmd_log_compare,
 	  .flags = { { "partition", 0, "TOPIC-PARTITION", "only this partition; may be repeated" },

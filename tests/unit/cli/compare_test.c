@@ -3,6 +3,7 @@
 #include "common/wire/batch.h"
 #include "tests/lib/test.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
@@ -31,26 +32,59 @@ static void tear_down(struct fixture *f)
 	arena_fini(&f->cli.mem);
 }
 
-/* One batch of one record at the end of a segment. */
-static void append(struct fixture *f, int replica, int64_t segment, int64_t offset,
-		   const char *value)
+static void append_bytes(struct fixture *f, int replica, int64_t segment, const uint8_t *bytes,
+			 size_t n)
 {
 	const char *path =
 		arena_printf(&f->cli.mem, "%s/%020lld.log", f->dirs[replica], (long long)segment)
 			.at;
+	FILE *file = fopen(path, "a");
+
+	EXPECT(n > 0 && file);
+	EXPECT_EQ(fwrite(bytes, 1, n, file), n);
+	fclose(file);
+}
+
+/* One batch of one record at the end of a segment. */
+static void append(struct fixture *f, int replica, int64_t segment, int64_t offset,
+		   const char *value)
+{
 	uint8_t bytes[BATCH_CAP];
 	struct batch_builder b;
-	FILE *file = fopen(path, "a");
-	size_t n;
 
 	batch_builder_init(&b, bytes, sizeof(bytes));
 	b.head.base_offset = offset;
 	b.head.producer_id = -1;
 	batch_builder_add(&b, &(struct record){ .value = str_of(value) });
-	n = batch_builder_finish(&b);
-	EXPECT(n > 0 && file);
-	EXPECT_EQ(fwrite(bytes, 1, n, file), n);
-	fclose(file);
+	append_bytes(f, replica, segment, bytes, batch_builder_finish(&b));
+}
+
+/* One character for each offset: a to m write that key, A to M delete it, and n to z write the keys
+ * a to m in a transaction, which + commits and - aborts.  A dot is a hole. */
+static void append_table(struct fixture *f, int replica, const char *log)
+{
+	for (int64_t i = 0; log[i]; i++) {
+		char key = (char)(log[i] >= 'n' ? log[i] - 'n' + 'a' : tolower(log[i]));
+		bool is_marker = log[i] == '+' || log[i] == '-';
+		struct record r = { .key = { &key, 1 } };
+		uint8_t bytes[BATCH_CAP];
+		struct batch_builder b;
+
+		if (log[i] == '.')
+			continue;
+		batch_builder_init(&b, bytes, sizeof(bytes));
+		b.head.base_offset = i;
+		b.head.leader_epoch = 0;
+		b.head.producer_id = is_marker || log[i] >= 'n' ? 7 : -1;
+		if (b.head.producer_id >= 0)
+			b.head.attributes |= BATCH_TRANSACTIONAL | (is_marker ? BATCH_CONTROL : 0);
+		if (!isupper(log[i]))
+			r.value = (struct str){ "\0\0\0\0\0", 6 };
+		if (is_marker)
+			r.key = (struct str){ log[i] == '+' ? "\0\0\0\1" : "\0\0\0\0", 4 };
+		batch_builder_add(&b, &r);
+		append_bytes(f, replica, 0, bytes, batch_builder_finish(&b));
+	}
 }
 
 static void touch(struct fixture *f, int replica, const char *name)
@@ -61,12 +95,17 @@ static void touch(struct fixture *f, int replica, const char *name)
 	fclose(file);
 }
 
-static struct compare_result compare(struct fixture *f, int64_t bound)
+static struct compare_result compare_order(struct fixture *f, struct compare_order order)
 {
 	struct compare_result r;
 
-	EXPECT_OK(compare_replicas(&f->cli, f->dirs, 2, bound, &r));
+	EXPECT_OK(compare_replicas(&f->cli, &order, &r));
 	return r;
+}
+
+static struct compare_result compare(struct fixture *f, int64_t bound)
+{
+	return compare_order(f, (struct compare_order){ f->dirs, 2, bound, -1 });
 }
 
 TEST(equal_replicas_with_different_segments)
@@ -172,6 +211,69 @@ TEST(compacted_replicas_may_lack_what_the_other_has)
 	tear_down(&f);
 }
 
+TEST(a_compacted_replica_may_lack_only_what_compaction_removes)
+{
+	static const struct {
+		const char *logs[2];
+		int64_t bound, lone_records; /* -1: the replicas differ */
+	} cases[] = {
+		{ { "abac", ".bac" }, 4, 1 },
+		{ { "abac", "ab.c" }, 4, -1 }, /* an older value */
+		{ { "abc", ".bc" }, 3, -1 },   /* the first batch */
+		{ { "aAb", "..b" }, 3, 2 },    /* an expired tombstone */
+		{ { "aAb", "a.b" }, 3, -1 },   /* a lost tombstone */
+		{ { "an-b", "a..b" }, 4, 2 },  /* an aborted value */
+		{ { "an-b", ".n-b" }, 4, -1 }, /* which replaces nothing */
+		{ { "an+b", "a..b" }, 4, -1 }, /* a committed value */
+		{ { "an+b", ".n+b" }, 4, 1 },
+		{ { "anb", "a.b-" }, 3, 1 },    /* a marker that one replica has yet to fetch */
+		{ { "abca", ".bca" }, 3, 1 },   /* a newer value above the bound */
+		{ { "abc", "ab...c" }, 3, -1 }, /* a raised base offset */
+	};
+
+	for (size_t i = 0; i < 2 * ARRAY_LEN(cases); i++) {
+		struct compare_result r;
+		struct fixture f;
+
+		set_up(&f);
+		for (int replica = 0; replica < 2; replica++)
+			append_table(&f, replica, cases[i / 2].logs[(i + (size_t)replica) % 2]);
+		touch(&f, 0, "has-holes");
+		r = compare(&f, cases[i / 2].bound);
+		EXPECT_EQ(r.same ? r.lone_records : -1, cases[i / 2].lone_records);
+		tear_down(&f);
+	}
+}
+
+TEST(the_current_leaders_records_in_the_last_segment_are_not_compacted)
+{
+	struct fixture f;
+
+	set_up(&f);
+	append_table(&f, 0, "aaa");
+	append_table(&f, 1, "a.a");
+	touch(&f, 1, "has-holes");
+	EXPECT(!compare_order(&f, (struct compare_order){ f.dirs, 2, 3, 0 }).same);
+	EXPECT(compare_order(&f, (struct compare_order){ f.dirs, 2, 3, 1 }).same);
+	touch(&f, 0, "00000000000000000003.log");
+	EXPECT(compare_order(&f, (struct compare_order){ f.dirs, 2, 3, 0 }).same);
+	tear_down(&f);
+}
+
+TEST(offsets_go_back_in_no_segment_of_a_compacted_log)
+{
+	struct fixture f;
+
+	set_up(&f);
+	for (int64_t i = 0; i < 4; i++) {
+		append(&f, 0, 0, i, "a");
+		append(&f, 1, 0, i == 1 ? 2 : i, "a");
+	}
+	touch(&f, 1, "has-holes");
+	EXPECT(!compare(&f, 4).same);
+	tear_down(&f);
+}
+
 /* Retention or a trim has taken all of one replica, or of both. */
 TEST(what_was_deleted_is_not_missed)
 {
@@ -237,10 +339,11 @@ TEST(one_replica_has_a_range_and_a_third_is_compared)
 	set_up(&f);
 	append(&f, 0, 3, 3, "a");
 	append(&f, 1, 3, 3, "b");
-	EXPECT_OK(compare_replicas(&f.cli, f.dirs, 1, 9, &r));
+	r = compare_order(&f, (struct compare_order){ f.dirs, 1, 9, -1 });
 	EXPECT(r.same && r.from == 3 && r.to == 4 && r.batches == 1);
-	EXPECT_OK(compare_replicas(&f.cli, (const char *[]){ f.dirs[0], f.dirs[0], f.dirs[1] }, 3,
-				   4, &r));
+	r = compare_order(
+		&f, (struct compare_order){ (const char *[]){ f.dirs[0], f.dirs[0], f.dirs[1] }, 3,
+					    4, -1 });
 	EXPECT(!r.same && r.to == 3 && strstr(r.why, f.dirs[1]));
 	tear_down(&f);
 }
