@@ -172,6 +172,25 @@ def a_stale_copy_is_kept_on_request():
 
 
 @test
+def a_partition_that_stops_again_is_not_called_resumed():
+    """The command races with the fetch that finds the gap, hence the rounds."""
+    with mirror.pair() as (source, copy):
+        source.create("t", rf=1)
+        mirror.create(copy, source)
+        for _ in range(8):
+            records.produce(source, "t", data=b"copied\n")
+            mirror.wait_caught_up(copy, source, "t")
+            run(copy, "pause", "m")
+            mirror.wait_partition_state(copy, "t", "idle")
+            records.produce(source, "t", data=b"lost\n")
+            source.weir("topics", "trim", "t-0", "--before", "latest", "--yes")
+            output = copy.weir("mirror", "resume", "m", check=False).stdout
+            expect("resumed" not in output, output)
+            mirror.wait_partition_state(copy, "t", "gap")
+            run(copy, "resume", "m", "--yes", "--no-wait")
+
+
+@test
 def resume_names_the_partitions_that_do_not_copy():
     with mirror.pair() as (source, copy):
         source.create("t", rf=1, partitions=2)
@@ -192,7 +211,7 @@ def resume_names_the_partitions_that_do_not_copy():
         source.kill(1)
         expect("warning" not in run(copy, "resume", "m", "t"), "a warning although the mirror stays paused")
         expect("warning" not in run(copy, "resume", "m", "--no-wait"), "a warning, so --no-wait has waited")
-        run(copy, "resume", "m", says=("t-0 does not copy yet", "holds for 1 more"))
+        run(copy, "resume", "m", says=("2 partitions are not copying", "t-0 does not copy yet", "holds for 1 more"))
 
 
 @test

@@ -91,7 +91,8 @@ const struct cmd mirror_commands[] = {
 	  "continue after a pause, or after partitions have stopped",
 	  "It also cancels a promotion in progress. For stopped partitions it shows the records\n"
 	  "that will move to the trash or stay missing, and needs confirmation.\n"
-	  "It then waits up to 5 s, and warns of partitions that stop or do not copy yet.\n"
+	  "It then waits up to 5 s, and says \"resumed\" only if every partition copies again.\n"
+	  "It warns of those that stop or do not copy yet; the exit code is still 0.\n"
 	  "It contacts the source only for a tiered copy that has diverged.",
 	  "weir mirror resume old\nweir mirror resume old orders --dry-run",
 	  .json = "MirrorResumeList[partition:str state:str from:int? to:int? records:int? "

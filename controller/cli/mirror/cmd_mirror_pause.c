@@ -300,6 +300,27 @@ static int send_repairs(const struct mirror_state *m, Weir__AlterMirrorTopics *o
 	return mirror_send_orders(m->cli, orders, "resume");
 }
 
+/* Says "resumed" only after the check.  `n_left` partitions are known to stay stopped. */
+static void report_resume(const struct mirror_state *m, int32_t n_left)
+{
+	struct cli *cli = m->cli;
+	bool stays_paused = cli->n_args > 1 && m->record->is_paused;
+	bool is_dry_run = cli_switch(cli, "dry-run");
+	int32_t n_idle = n_left;
+
+	if (n_left == 0 && !stays_paused && !is_dry_run && !cli_switch(cli, "no-wait"))
+		n_idle = resume_wait_for_copying(m);
+	if (out_is_for_people(cli) && n_idle == 0)
+		print_sentences(m, "resumed");
+	else if (out_is_for_people(cli) && !is_dry_run)
+		printf("mirror %s: %d partition%s not copying\n", m->name, n_idle,
+		       n_idle == 1 ? " is" : "s are");
+	fflush(stdout);
+	if (stays_paused)
+		fprintf(stderr, "note: the whole mirror is paused; run: weir mirror resume %s\n",
+			m->name);
+}
+
 /* The pause ends first, so that the other partitions do not wait for the operator's decision. */
 static int resume_mirror(struct mirror_state *m)
 {
@@ -317,14 +338,7 @@ static int resume_mirror(struct mirror_state *m)
 	n_left = plan_repairs(m, orders);
 	if ((code = send_repairs(m, orders)))
 		return code;
-	if (out_is_for_people(cli))
-		print_sentences(m, "resumed");
-	fflush(stdout);
-	if (cli->n_args > 1 && m->record->is_paused)
-		fprintf(stderr, "note: the whole mirror is paused; run: weir mirror resume %s\n",
-			m->name);
-	else if (n_left == 0 && !cli_switch(cli, "dry-run") && !cli_switch(cli, "no-wait"))
-		resume_wait_for_copying(m);
+	report_resume(m, n_left);
 	if (n_left == 0)
 		return cli_switch(cli, "dry-run") ? mirror_state_require_reports(m) : CLI_OK;
 	return cli_fail(cli, CLI_PARTLY, "%d partition%s stopped; see: weir mirror describe %s",

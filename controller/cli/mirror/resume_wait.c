@@ -40,11 +40,21 @@ static bool is_new_stop(const mirror_report *before, const mirror_report *now)
 		before->gap_end != now->gap_end);
 }
 
-/* An empty copy has nothing to compare, so it counts as copying before the source responds. */
-static bool is_copying(const mirror_report *r, int64_t since_ms)
+/* A repair moves the end too, to the offset that the earlier report named. */
+static bool has_appended(const mirror_report *before, const mirror_report *now)
 {
-	return r && r->state == MIRROR_PARTITION_COPYING && r->source_age_ms >= 0 &&
-	       r->source_age_ms <= cli_now_ms() - since_ms;
+	return !before || (now->log_end != before->log_end && now->log_end != before->gap_end &&
+			   now->log_end != before->truncate_offset);
+}
+
+/* A leader reports COPYING once it has compared the logs, but only its next fetch shows a gap or a
+ * stale copy.  An empty copy has nothing to compare, and counts as copying even earlier. */
+static bool is_copying(const mirror_report *before, const mirror_report *r, int64_t since_ms)
+{
+	if (!r || r->state != MIRROR_PARTITION_COPYING || r->source_age_ms < 0 ||
+	    r->source_age_ms > cli_now_ms() - since_ms || r->log_end < r->source_log_start)
+		return false;
+	return r->log_end >= r->source_end || has_appended(before, r);
 }
 
 static struct progress read_progress(const struct mirror_state *before, int64_t since_ms)
@@ -67,7 +77,7 @@ static struct progress read_progress(const struct mirror_state *before, int64_t 
 		for (int32_t p = 0; is_resumed(t) && p < t->image->n_partitions; p++)
 			if (is_new_stop(before->topics[i].reports[p], t->reports[p]))
 				add_partition(&progress.stopped, t, p);
-			else if (!is_copying(t->reports[p], since_ms))
+			else if (!is_copying(before->topics[i].reports[p], t->reports[p], since_ms))
 				add_partition(&progress.pending, t, p);
 	}
 	return progress;
@@ -90,7 +100,7 @@ static void warn_of_group(const struct mirror_state *m, const struct partition_g
 			g->n - 1, m->name);
 }
 
-void resume_wait_for_copying(const struct mirror_state *before)
+int32_t resume_wait_for_copying(const struct mirror_state *before)
 {
 	struct cli *cli = before->cli;
 	int64_t began_ms = cli_now_ms(), limit_ms = i64_min(WAIT_MS, cli->timeout_ms);
@@ -104,4 +114,5 @@ void resume_wait_for_copying(const struct mirror_state *before)
 	}
 	warn_of_group(before, &progress.stopped, "has stopped");
 	warn_of_group(before, &progress.pending, "does not copy yet");
+	return progress.stopped.n + progress.pending.n;
 }

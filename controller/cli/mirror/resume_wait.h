@@ -2,6 +2,6 @@
 #pragma once
 #include "controller/cli/mirror/mirror_state.h"
 
-/* Waits for a few seconds, and warns of the partitions that have stopped or do not copy yet.  The
- * state and its reports are those from before the orders. */
-void resume_wait_for_copying(const struct mirror_state *before);
+/* Waits for a few seconds, warns of the partitions that have stopped or do not copy yet, and
+ * returns their number.  The state and its reports are those from before the orders. */
+int32_t resume_wait_for_copying(const struct mirror_state *before);
