@@ -62,11 +62,13 @@ def a_node_that_has_just_hung_is_not_reported_as_up():
             for node in hung:
                 c.pause(node)
             checks = ["cluster health", "cluster health --timeout 1", "cluster health --until-healthy 1s", "cluster check --nagios"]
-            done = run_at_once(c, checks + ["node list"] + (["quorum status", "quorum describe"] if hung != [2] else []))
+            done = run_at_once(c, checks + ["cluster top", "node list"] + (["quorum status", "quorum describe"] if hung != [2] else []))
             for line, result in done.items():
                 if line in ("node list", "quorum describe"):
                     rows = [row.split() for row in result.stdout.splitlines()]
                     expect(not any(row[0] == str(node) and "up" in row for row in rows for node in hung), str(result))
+                elif line == "cluster top":
+                    expect("HEALTHY" not in result.stdout, str(result))
                 else:
                     expect_failure(result)
             expect(done["cluster health"].returncode == 1, f"no verdict: {done['cluster health']}")

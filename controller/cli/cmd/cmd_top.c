@@ -294,7 +294,7 @@ static int once(struct cli *cli)
 	if (!cli_duration(cli, "interval", INTERVAL_MS, &interval_ms) ||
 	    !cli_number(cli, "partitions", PARTITIONS_DEFAULT, &t.shown))
 		return CLI_USAGE;
-	if ((code = health_load_view(cli, METADATA_BASIC, &v)))
+	if ((code = health_load_fresh_view(cli, METADATA_BASIC, &v)))
 		return code;
 	t.view = &v;
 	silent_brokers_detect(cli, BROKERS_IN_SERVICE, ASK_MS);
