@@ -698,7 +698,8 @@ def up_starts_again_what_was_ending():
             states = {n: i["state"] for n, i in c.nodes.items() if i["state"] != "running"}
             expect_eq(states, {}, f"nodes that do not run after signal {how} to {node}")
         c.weir("local", "pause", "3")
-        c.weir("local", "up", "--timeout", "5")    # a paused node is somebody's wish
+        output = c.weir("local", "up", "--timeout", "5").stdout    # a paused node is somebody's wish
+        expect("broker 3 stays paused" in output and "all 6" not in output, output)
         c.weir("local", "resume", "3")
 
 

@@ -647,6 +647,15 @@ static void print_back(struct local *l, const struct before *before, int64_t too
 	const char *gap = "started ";
 
 	for (int i = 0; i < l->n_nodes; i++) {
+		const struct local_node *n = &l->nodes[i];
+
+		if (n->state != LOCAL_PAUSED || before->started[i])
+			continue;
+		printf("%s %d stays paused: %s local resume %d%s\n", n->role, n->id,
+		       l->cli->program, n->id, dir_flag(l));
+		others--;
+	}
+	for (int i = 0; i < l->n_nodes; i++) {
 		if (!before->started[i])
 			continue;
 		printf("%s%s %d", gap, l->nodes[i].role, l->nodes[i].id);
@@ -654,6 +663,8 @@ static void print_back(struct local *l, const struct before *before, int64_t too
 	}
 	if (others == l->n_nodes)
 		printf("all %d nodes were up\n", l->n_nodes);
+	else if (started(l, before) == 0)
+		printf("%d of %d nodes were up\n", others, l->n_nodes);
 	else
 		printf(" in %s; %d other%s up\n", text_of_duration(l->cli, took_ms), others,
 		       others == 1 ? " was" : "s were");
