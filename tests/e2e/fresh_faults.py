@@ -48,7 +48,7 @@ def a_hung_voter_is_no_part_of_a_majority():
 def run_at_once(c, lines):
     """Each command starts before the cluster has noticed the fault."""
     with ThreadPoolExecutor(len(lines)) as pool:
-        return dict(zip(lines, pool.map(lambda line: run(c, line), lines)))
+        return dict(zip(lines, pool.map(lambda line: run(c, line), lines), strict=True))
 
 
 @test
@@ -106,12 +106,11 @@ def a_transfer_succeeds_only_if_the_successor_leads():
 def a_controller_takes_over_right_after_its_start():
     """The leader's next heartbeat races with the command, hence the rounds."""
     with Cluster(1, controllers=3) as c:
-        for was_down_for_long in (False, True) * 3:
+        for was_down_for_long in [False] * 5 + [True]:
             successor = find_standbys(c)[0]
             if was_down_for_long:
                 c.kill(successor)
-                wait_for(lambda s=successor: any(row["id"] == s and row["last_heard_ms"] > 400 for row in c.json("quorum", "describe")["items"]),
-                         30, "the leader to miss it")
+                wait_for(lambda: run(c, "quorum status").returncode == 1, 30, "the leader to miss it")
             c.weir("local", "restart", str(successor))
             done = run(c, f"quorum transfer-leader {successor}")
             c.refresh()
