@@ -443,12 +443,17 @@ void operator_promote(struct sites *all)
 	}
 }
 
+/* A leader soon aborts a transaction that a failover left open, but after the copy's end. */
 static void check_nothing_open(const struct site_log *l)
 {
 	const struct partition *p = site_log_leader(l);
+	int64_t end = site_log_decided(l)->mirroring.copied_end;
 	int64_t open = p && !p->doubts_producers ? producers_first_open(&p->producers) : -1;
 
-	if (open >= 0 && open < site_log_decided(l)->mirroring.copied_end)
+	for (int32_t i = 0; p && i < p->aborted.n; i++)
+		if (p->aborted.v[i].first_offset < end && p->aborted.v[i].last_offset >= end)
+			open = p->aborted.v[i].first_offset;
+	if (open >= 0 && open < end)
 		site_log_fail(l, "the transaction at offset %lld is open after the failover",
 			      (long long)open);
 }
