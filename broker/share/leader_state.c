@@ -9,6 +9,7 @@
 #include "broker/share/leader.h"
 #include "common/base/log.h"
 #include "common/meta/history.h"
+#include "common/meta/mirrors.h"
 
 #define RETRY_MS 100
 #define RETRY_DOUBLINGS_MAX 4
@@ -128,33 +129,35 @@ static enum err resolve_start(struct share_leader *l, int64_t *start)
 	return e;
 }
 
-/* Kafka's leaders may store progress under an older epoch, and a reset under epoch 0.  The records
- * of a former copy have the source's epochs. */
-static bool has_only_own_epochs(const struct partition *p)
+/* Returns the newest leader epoch whose records the stored state can know, or -1 if any may be.
+ * That is the stored epoch, with two exceptions, each of which ends with a jump of the epochs. */
+static int32_t find_newest_known_epoch(const struct share_leader *l)
 {
-	return p->shard->image->controller_epoch < HISTORY_RECOVERY_EPOCHS &&
-	       !p->mirroring.was_copy;
+	const struct partition *p = l->partition;
+	int64_t recovered = p->shard->image->history.recovered.highest_epoch;
+	int32_t stored = l->former_epoch, present = p->replica.leader_epoch, newest = stored;
+
+	/* Kafka stores progress under an older epoch, and a reset under 0.  An adoption is recorded
+	 * as a recovery, and a later recovery replaces that record. */
+	if (stored >= 0 && stored <= recovered - HISTORY_RECOVERY_EPOCHS && recovered <= present)
+		newest = (int32_t)recovered - 1;
+	/* A start offset among copied records has the epoch of the last cut, or none. */
+	if (p->mirroring.was_copy && stored <= log_cuts_get_epoch(&get_metadata(l)->cuts) &&
+	    (stored >= 0 || l->op.start_offset <= p->mirroring.copied_end))
+		newest = i32_max(newest, present - MIRROR_EPOCH_JUMP);
+	return newest;
 }
 
 /* A leader's disk may have been rolled back without a trace, so that there is no cut.  Returns
- * where the stored state's epoch ends, or -1 if that proves nothing: a reset stores the epoch of
- * the newest cut, and an epoch that may not be Weir's counts only if our own records follow it. */
+ * where the records that the stored state can know end in the log, or -1 if nothing shows that. */
 static int64_t find_former_end(const struct share_leader *l)
 {
 	const struct partition *p = l->partition;
-	const struct log_cuts *cuts = &get_metadata(l)->cuts;
-	bool is_after_cuts = l->former_epoch > log_cuts_get_epoch(cuts);
-	int64_t end;
+	int32_t epoch = find_newest_known_epoch(l);
 
-	if (l->former_epoch < 0 || l->former_epoch >= p->replica.leader_epoch ||
-	    p->mirroring.is_copy)
+	if (epoch < 0 || epoch >= p->replica.leader_epoch || p->mirroring.is_copy)
 		return -1;
-	end = partition_find_epoch_end(p, l->former_epoch).start_offset;
-	if (has_only_own_epochs(p))
-		return is_after_cuts || cuts->n == 0 ? end : -1;
-	if (end != partition_find_epoch_end(p, p->replica.leader_epoch - 1).start_offset)
-		return -1;
-	return is_after_cuts ? end : -1;
+	return partition_find_epoch_end(p, epoch).start_offset;
 }
 
 /* Returns the offset from which the log may have other records than the stored state knows.
@@ -168,14 +171,15 @@ static int64_t find_valid_end(const struct share_leader *l)
 	const struct partition *p = l->partition;
 	const struct image_partition *now = get_metadata(l);
 	int32_t known_epoch = i32_max(l->former_epoch, log_cuts_get_epoch(&now->cuts));
+	int64_t former_end = l->stage == STAGE_INSPECT ? find_former_end(l) : -1;
 	struct epoch_entry end = { .start_offset = -1 };
 
 	if (l->former_epoch >= 0 && now->loss_epoch > known_epoch)
 		end = partition_find_epoch_end(p, l->former_epoch);
 	else if (l->former_epoch > 0 && now->unverified_epoch > known_epoch)
 		end = partition_find_epoch_end(p, now->unverified_epoch - 1);
-	else if (l->stage == STAGE_INSPECT)
-		end.start_offset = find_former_end(l);
+	if (former_end >= 0 && (end.start_offset < 0 || former_end < end.start_offset))
+		end.start_offset = former_end;
 	return log_cuts_lower(&now->cuts, l->former_epoch,
 			      end.start_offset < 0 ? p->replica.log_end : end.start_offset);
 }

@@ -14,6 +14,8 @@
 /* As a partition's gap_end: the copy must have every offset from 0 on.  With a gap_end of 0, an
  * empty copy begins wherever the source's log does. */
 #define MIRROR_NO_GAP (-1)
+/* The leader epoch grows by this when a copy ends: beyond the old source's own elections. */
+#define MIRROR_EPOCH_JUMP 1000
 /* Two exceptions to mirror_copies_config.  A copy gets the source's flush.ack=fsync, but the config
  * can also be set here.  The delete delay would shorten the trash here, so it is kept unset. */
 #define MIRROR_FLUSH_ACK "flush.ack"

@@ -21,8 +21,6 @@
 /* A copy's leader epoch stays this far above the source's, so that few elections there need a
  * record here. */
 #define MIRROR_EPOCH_HEADROOM 100
-/* When a copy ends: further than the old source will get by its own elections. */
-#define MIRROR_EPOCH_JUMP 1000
 #define MIRROR_DELETED_MAX 2000
 
 void decide_alter_mirror(struct ctl_result *, const struct ctl_cmd *);

@@ -7,7 +7,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import mirror
 from lib.cluster import Cluster, expect_eq, main, test, wait_for
 from lib.member import Member
-from lib.mirror_groups import commit, read_commit, read_overrides, wait_offset, write
+from lib.mirror_groups import commit, read_commit, read_overrides, reset_share, wait_offset, write
 from lib.records import consume, produce
 from lib.share_consumer import SHARE_CONF, configure_group
 from mirror_copy import find_epoch_end
@@ -85,6 +85,27 @@ def groups_return_to_a_cut_that_the_undeleted_replica_missed():
         undelete(c, "--accept-loss")
         wait_offset(c, "late", "t", 2)
         expect_eq(settle_all(c, 3), [2, 3, 4], "offsets of the share group")
+
+
+@test
+def a_reset_share_group_returns_to_a_rollback_without_a_trace_and_to_no_older_epoch():
+    with Cluster(2, SHARE_CONF) as c:
+        c.create("t", [[2]])
+        write(c, "t", 2)
+        c.weir("topics", "delete", "t", "--yes")
+        undelete(c)    # a cut, in an epoch that ends before the offset of the reset
+        c.restart(2)
+        write(c, "t", 2)
+        segment = os.path.join(c.log_dir(2, "t"), f"{0:020}.log")
+        size = os.path.getsize(segment)
+        write(c, "t", 3)
+        reset_share(c, "g", "t", 7)
+        c.kill(2)
+        os.truncate(segment, size)
+        c.restart(2)
+        write(c, "t", 6)
+        c.restart(2)
+        expect_eq(settle_all(c, 1), list(range(4, 10)), "offsets of the share group")
 
 
 @test

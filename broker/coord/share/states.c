@@ -192,7 +192,18 @@ static struct state_change make_change(const struct share_state_op *op)
 				      op->start_offset, op->ranges,       op->n_ranges };
 }
 
-/* The leader epoch tells which cuts of the log a state precedes, and a new state precedes none. */
+/* The leader epoch tells which cuts and which records of the log came after a state.  A new state
+ * precedes only the cut that an unclean election has yet to record.  Among a copy's records it gets
+ * the lowest such epoch, because the mirror takes a higher one for local progress. */
+static int32_t choose_leader_epoch(const struct image_partition *p, int64_t start_offset)
+{
+	int32_t cut_epoch = p->cuts.n > 0 ? log_cuts_get_epoch(&p->cuts) : -1;
+
+	if (p->mirroring.is_copy || start_offset <= p->mirroring.copied_end)
+		return cut_epoch;
+	return i32_max(cut_epoch, p->leader_epoch - p->is_recovering);
+}
+
 static struct state_refusal initialize_state(const struct share_entry *e,
 					     const struct share_state_op *op,
 					     const struct image_partition *p,
@@ -201,8 +212,8 @@ static struct state_refusal initialize_state(const struct share_entry *e,
 	struct state_refusal refusal = stored_state_initialize(
 		e ? &e->state : NULL, op->state_epoch, op->start_offset, next);
 
-	if (p && p->cuts.n > 0 && (!e || e->state.state_epoch != op->state_epoch))
-		next->leader_epoch = log_cuts_get_epoch(&p->cuts);
+	if (p && (!e || e->state.state_epoch != op->state_epoch))
+		next->leader_epoch = choose_leader_epoch(p, op->start_offset);
 	return refusal;
 }
 

@@ -89,12 +89,17 @@ static void begin_behind_cut(const struct image_partition *metadata)
 	reset_stored(1, 9);
 }
 
-static void end_behind_cut(void)
+static void end_with_topic(void)
 {
-	EXPECT(r.stored.start_offset == 4 && r.stored.leader_epoch == r.p.replica.leader_epoch);
 	end();
 	meta_rows_put(r.image.topics);
 	meta_rows_put(r.image.topics_by_id);
+}
+
+static void end_behind_cut(void)
+{
+	EXPECT(r.stored.start_offset == 4 && r.stored.leader_epoch == r.p.replica.leader_epoch);
+	end_with_topic();
 }
 
 /* No cut is recorded; only the epochs show the truncation. */
@@ -180,20 +185,98 @@ TEST(a_reset_during_an_inspection_is_not_taken_for_a_rollback)
 	end();
 }
 
-/* As in an adopted cluster, if Kafka's leader was elected again. */
+enum { ADOPTED = HISTORY_RECOVERY_EPOCHS + 3 }; /* the first leader epoch after an adoption */
+
+static void adopt(void)
+{
+	r.image.controller_epoch = HISTORY_RECOVERY_EPOCHS + 1;
+	r.image.history.recovered.highest_epoch = ADOPTED;
+}
+
+/* Offsets 0 to 3 are of epoch `first`, and 4 to 13 of `second`; another election follows. */
+static void expect_delivery(int32_t first, int32_t second, int32_t stored_epoch, const char *want)
+{
+	epoch_cache_truncate_end(&r.p.epochs, 0);
+	elect(first);
+	append(4);
+	elect(second);
+	append(10);
+	elect(i32_max(second, stored_epoch) + 1);
+	reset_stored(1, 9);
+	r.stored.leader_epoch = stored_epoch;
+	EXPECT_Z(complete(send_fetch("ann", 1)), want);
+	end();
+}
+
+/* Kafka's leader was elected again, or a reset stored epoch 0. */
 TEST(progress_in_the_epochs_of_other_leaders_is_kept)
 {
-	begin();
-	r.image.controller_epoch = HISTORY_RECOVERY_EPOCHS + 1;
-	append(4);
-	elect(2);
-	append(6);
-	elect(3);
-	append(4);
-	reset_stored(1, 9);
+	for (int32_t stored_epoch = 0; stored_epoch <= 1; stored_epoch++) {
+		begin();
+		adopt();
+		append(4);
+		elect(2);
+		append(6);
+		elect(ADOPTED);
+		append(4);
+		reset_stored(1, 9);
+		r.stored.leader_epoch = stored_epoch;
+		EXPECT_Z(complete(send_fetch("ann", 1)), "9-9:1");
+		end();
+	}
+}
+
+/* The state is Kafka's, or was stored after the adoption, or the topic was created after it. */
+TEST(a_rollback_is_found_after_an_adoption)
+{
+	static const int32_t epochs[][2] = { { 1, ADOPTED }, { ADOPTED, ADOPTED + 1 }, { 0, 1 } };
+
+	for (size_t i = 0; i < ARRAY_LEN(epochs); i++) {
+		begin();
+		adopt();
+		expect_delivery(epochs[i][0], epochs[i][1], epochs[i][0], "4-4:1");
+	}
+}
+
+/* The mirror copied the start offset, or the group read in the copy, or after the promotion. */
+TEST(a_rollback_is_found_after_a_promotion)
+{
+	static const int32_t stored_epochs[] = { -1, 100, 1100 };
+
+	for (size_t i = 0; i < ARRAY_LEN(stored_epochs); i++) {
+		begin();
+		r.p.mirroring = (struct image_mirroring){ .was_copy = true, .copied_end = 11 };
+		expect_delivery(1, 1101, stored_epochs[i], "4-4:1");
+	}
+}
+
+/* The cut was made in the group's last epoch, or lies above the rollback. */
+TEST(a_rollback_is_found_beside_a_cut)
+{
+	for (int32_t cut_epoch = 1; cut_epoch <= 3; cut_epoch += 2) {
+		struct image_partition metadata = { .leader_epoch = 3, .loss_epoch = cut_epoch };
+
+		log_cuts_add(&metadata.cuts, cut_epoch, cut_epoch == 1 ? 0 : 14, 0);
+		begin_behind_cut(&metadata);
+		elect(3);
+		r.stored.leader_epoch = 1;
+		EXPECT_Z(complete(send_fetch("ann", 3)), "4-6:1");
+		end_behind_cut();
+	}
+}
+
+/* It has the epoch of the copy's last cut, which the source's epochs have passed since. */
+TEST(a_start_offset_that_a_mirror_copied_is_kept)
+{
+	struct image_partition metadata = { .leader_epoch = 2 };
+
+	log_cuts_add(&metadata.cuts, 1, 0, 0);
+	begin_behind_cut(&metadata);
+	r.p.mirroring = (struct image_mirroring){ .was_copy = true, .copied_end = 14 };
+	elect(1100);
 	r.stored.leader_epoch = 1;
 	EXPECT_Z(complete(send_fetch("ann", 1)), "9-9:1");
-	end();
+	end_with_topic();
 }
 
 /* The leader may fail after any step. */
