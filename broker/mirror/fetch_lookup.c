@@ -1,12 +1,16 @@
-/* fetch_lookup.c - asks the source for its partitions' leaders, log starts and ends. */
+/* fetch_lookup.c - asks the source for its partitions' leaders, log starts, ends and configs. */
 #include "broker/mirror/fetch_priv.h"
+#include "common/base/text.h"
 #include "kafka/apis.h"
+#include "kafka/describe_configs.h"
 #include "kafka/list_offsets.h"
 
 #define METADATA_VERSION_MIN 7 /* leader epochs */
 #define METADATA_VERSION_MAX 12
 #define OFFSETS_VERSION_MIN 4 /* the same */
 #define OFFSETS_VERSION_MAX 7
+#define CONFIGS_VERSION_MIN 1
+#define CONFIGS_VERSION_MAX 4
 #define TIMEOUT_MS 5000
 /* A leader that is cut off from its cluster goes on responding, and only other brokers know. */
 #define REFRESH_MS 10000
@@ -303,4 +307,95 @@ void lookup_send_range(struct source_link *link)
 	}
 	move_queue(&link->ranged, &link->ranging);
 	line_send(&link->range);
+}
+
+/* ---- DescribeConfigs: how long the source keeps tombstones ----------------------------------- */
+
+static const void *build_retention(struct source_call *call, int16_t version)
+{
+	struct source_link *link = CONTAINER_OF(call, struct source_link, retention.call);
+	struct arena *mem = &link->retention.arena;
+	struct describe_configs_request *in = schema_new(&describe_configs_request_schema, mem, 1);
+	struct str *keys = arena_must(mem, 2 * sizeof(*keys));
+	struct strmap names;
+
+	(void)version;
+	keys[0] = STR("cleanup.policy");
+	keys[1] = STR("delete.retention.ms");
+	strmap_init(&names, link->fetcher->by_source_id.seed);
+	LIST_FOR (mp, &link->described, struct mirror_partition, queue)
+		strmap_put(&names, mp->partition->topic, mp);
+	in->resources =
+		schema_new(&describe_configs_request_resource_schema, mem, (int32_t)names.n + 1);
+	STRMAP_FOR (slot, &names)
+		in->resources[in->n_resources++] = (struct describe_configs_request_resource){
+			.resource_type = IMAGE_TOPIC,
+			.resource_name = arena_str(mem, slot->key),
+			.configuration_keys = keys,
+			.n_configuration_keys = 2
+		};
+	strmap_fini(&names);
+	return in;
+}
+
+static struct str find_config(const struct describe_configs_response_result *r, struct str name)
+{
+	for (int32_t i = 0; r && r->error_code == KERR_NONE && i < r->n_configs; i++)
+		if (str_eq(r->configs[i].name, name) && !str_null(r->configs[i].value))
+			return str_trim(r->configs[i].value);
+	return STR("");
+}
+
+/* If the source refuses, the last known configs count, and the manager reports the refusal. */
+static void take_retention(struct mirror_partition *mp, const struct describe_configs_response *out)
+{
+	const struct describe_configs_response_result *r = NULL;
+	struct copy_view view = fetch_make_view(mp);
+	bool compacts;
+	int64_t ms;
+
+	for (int32_t i = 0; out && !r && i < out->n_results; i++)
+		if (str_eq(out->results[i].resource_name, mp->partition->topic))
+			r = &out->results[i];
+	compacts = str_contains(find_config(r, STR("cleanup.policy")), STR("compact"));
+	if (parse_i64(find_config(r, STR("delete.retention.ms")), &ms))
+		ms = -1;
+	fetch_carry_out(mp, copier_take_retention(&mp->copier, &view, compacts, ms), STR(""));
+}
+
+static void on_retention_response(struct source_call *call, enum err e, const void *response)
+{
+	struct source_link *link = CONTAINER_OF(call, struct source_link, retention.call);
+	struct fetcher *f = link->fetcher;
+	struct mirror_partition *mp;
+
+	link->retention.is_busy = false;
+	if (e && e != ERR_UNSUPPORTED)
+		fetcher_fail_queue(f, &link->described, source_get_problem(f->source));
+	while ((mp = LIST_FIRST(&link->described, struct mirror_partition, queue)))
+		take_retention(mp, response);
+	fetcher_send_due(f);
+}
+
+void lookup_init_retention(struct source_link *link)
+{
+	list_init(&link->describing);
+	list_init(&link->described);
+	line_init(&link->retention, link->fetcher, link,
+		  (struct source_call){ .broker = link->broker,
+					.lane = LINE_SIDE,
+					.key = API_DESCRIBE_CONFIGS,
+					.version_min = CONFIGS_VERSION_MIN,
+					.version_max = CONFIGS_VERSION_MAX,
+					.build = build_retention,
+					.timeout_ms = TIMEOUT_MS,
+					.done = on_retention_response });
+}
+
+void lookup_send_retention(struct source_link *link)
+{
+	if (link->retention.is_busy || list_empty(&link->describing))
+		return;
+	move_queue(&link->described, &link->describing);
+	line_send(&link->retention);
 }

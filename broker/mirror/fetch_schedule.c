@@ -143,6 +143,14 @@ static void ask_range(struct mirror_partition *mp, bool is_out_of_range)
 	mp->ranged_ms = env_mono_ms(mp->fetcher->shard->env);
 }
 
+static void request_retention(struct mirror_partition *mp)
+{
+	struct source_link *link = link_of(mp->fetcher, mp->copier.broker);
+
+	enter_place(mp, PLACE_DESCRIBING, &link->describing);
+	mp->link = link;
+}
+
 void fetcher_fail_queue(struct fetcher *f, struct list *queue, const char *problem)
 {
 	(void)snprintf(f->problem, sizeof(f->problem), "%s", problem);
@@ -332,6 +340,7 @@ void fetch_carry_out(struct mirror_partition *mp, enum copier_action action, str
 	case COPIER_FETCH: continue_fetching(mp); break;
 	case COPIER_SKIP: skip_offsets(mp); break;
 	case COPIER_GET_RANGE: ask_range(mp, true); break;
+	case COPIER_GET_RETENTION: request_retention(mp); break;
 	case COPIER_RETRY: fetch_back_off(mp); break;
 	case COPIER_STOP: stop_partition(mp); break;
 	}
@@ -460,11 +469,14 @@ void fetcher_send_due(struct fetcher *f)
 
 	LIST_FOR (link, &f->links, struct source_link, node) {
 		lookup_send_range(link);
+		lookup_send_retention(link);
 		link_send_fetches(link);
 		if (link->n_members > 0)
 			lookup_watch_line(&link->lines[LINE_SESSION]);
 		if (!list_empty(&link->ranged))
 			lookup_watch_line(&link->range);
+		if (!list_empty(&link->described))
+			lookup_watch_line(&link->retention);
 	}
 	lookup_send_metadata(f);
 	epochs_send_raise(f);

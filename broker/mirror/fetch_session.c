@@ -424,6 +424,7 @@ struct source_link *link_of(struct fetcher *f, int32_t broker)
 						.timeout_ms = TIMEOUT_MS,
 						.done = on_fetch_response });
 	lookup_init_range(link);
+	lookup_init_retention(link);
 	list_push_back(&f->links, &link->node);
 	return link;
 }
@@ -434,6 +435,7 @@ void link_free(struct source_link *link)
 	for (int i = 0; i < FETCH_LINES; i++)
 		line_fini(&link->lines[i]);
 	line_fini(&link->range);
+	line_fini(&link->retention);
 	clear_forgotten(link);
 	list_remove(&link->node);
 	mem_free(link);

@@ -152,6 +152,33 @@ def gaps_and_missed_tombstones_stop_a_paused_copy_also_after_a_restart():
 
 
 @test
+def missed_tombstones_are_noticed_although_their_configs_were_missed_too():
+    topics = {"shortened": ("compact", "compact"), "compacted": ("delete", "compact"), "once": ("delete", "delete")}
+    with Cluster(brokers=1) as source, Cluster(brokers=1) as c:
+        for topic, (before, _) in topics.items():
+            source.create(topic, rf=1, cleanup_policy=before)
+            write(source, topic, ["gone=1"])
+        create_mirror(c, source)
+        for topic in topics:
+            wait_copied(c, topic, 1)
+        c.weir("mirror", "pause", "dr")
+        for topic, (_, after) in topics.items():
+            wait_status(c, topic, state=IDLE)
+            write(source, topic, ["gone="])
+            source.weir("configs", "set", f"topics/{topic}", "cleanup.policy=compact", "delete.retention.ms=1", "--yes")
+
+            def has_lost_tombstone(topic=topic):
+                write(source, topic, ["kept=2"])
+                source.weir("topics", "compact", topic)
+                return b"gone" not in [m.key() for m in read_all(source, topic)]
+            wait_for(has_lost_tombstone, 60, "the source to remove the tombstone")
+            source.weir("configs", "set", f"topics/{topic}", f"cleanup.policy={after}", "--yes")
+        c.weir("mirror", "resume", "dr", check=False)
+        for topic in topics:
+            wait_status(c, topic, state=STALE)
+
+
+@test
 def an_idle_copy_follows_deletions_and_a_denied_one_waits():
     acls = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "allow.everyone.if.no.acl.found": "true"}

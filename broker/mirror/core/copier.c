@@ -53,6 +53,7 @@ void copier_note_wait(struct copier *c, enum copier_wait wait, int64_t now_ms)
 void copier_recheck(struct copier *c)
 {
 	c->phase = COPIER_UNCHECKED;
+	c->trusts_retention = false;
 }
 
 void copier_lose_leader(struct copier *c, enum copier_wait wait, int64_t now_ms)
@@ -358,19 +359,12 @@ struct copier_position copier_get_position(const struct copier *c, const struct 
 							 : get_last_epoch(v) };
 }
 
-/* The source removes a tombstone delete.retention.ms after it has compacted it.  A copy that is
- * older than that, and finds offsets missing, may keep a key for ever that the source deleted. */
-static bool may_miss_tombstones(const struct copier *c, const struct copy_view *v,
-				struct str records)
+static bool has_hole(const struct copy_view *v, struct str records)
 {
 	int64_t next = v->end;
 	struct batch b;
 
-	if (v->delete_retention_ms < 0 || v->start == v->end ||
-	    (c->tombstones_ms != COPIER_NEVER &&
-	     v->now_ms - c->tombstones_ms <= v->delete_retention_ms))
-		return false;
-	while (next_batch(&records, &b)) {
+	while (v->start < v->end && next_batch(&records, &b)) {
 		int64_t end = batch_last_offset(&b) + 1;
 
 		if (end <= next)
@@ -383,19 +377,45 @@ static bool may_miss_tombstones(const struct copier *c, const struct copy_view *
 	return false;
 }
 
+/* The source removes a tombstone delete.retention.ms after it has compacted it.  A copy that is
+ * older than that, and finds offsets missing, may keep a key for ever that the source deleted. */
+static bool is_too_old(const struct copier *c, const struct copy_view *v, int64_t retention_ms)
+{
+	return retention_ms >= 0 &&
+	       (c->tombstones_ms == COPIER_NEVER || v->now_ms - c->tombstones_ms > retention_ms);
+}
+
+static enum copier_action stop_as_stale(struct copier *c)
+{
+	MARK(mirror_may_miss_tombstones);
+	return stop_copying(c, MIRROR_PARTITION_STALE);
+}
+
+/* A hole beyond the end of a copy that was complete is new, whatever the policy is by now. */
+enum copier_action copier_take_retention(struct copier *c, const struct copy_view *v, bool compacts,
+					 int64_t delete_retention_ms)
+{
+	if ((compacts || c->complete_ms != COPIER_NEVER) && is_too_old(c, v, delete_retention_ms))
+		return stop_as_stale(c);
+	c->trusts_retention = true;
+	return COPIER_FETCH;
+}
+
 static enum copier_action take_records(struct copier *c, const struct copy_view *v,
 				       struct str records)
 {
 	note_progress(c, v);
 	if (v->start == v->end)
 		c->tombstones_ms = v->now_ms;
-	if (may_miss_tombstones(c, v, records)) {
-		MARK(mirror_may_miss_tombstones);
-		return stop_copying(c, MIRROR_PARTITION_STALE);
-	}
+	if (is_too_old(c, v, v->delete_retention_ms) && has_hole(v, records))
+		return stop_as_stale(c);
+	if (!c->trusts_retention && has_hole(v, records))
+		return COPIER_GET_RETENTION;
 	c->wait = COPIER_WAITS_NOT;
-	if (v->end >= c->source_end)
+	if (v->end >= c->source_end) {
 		c->verdict = MIRROR_PARTITION_COPYING;
+		c->trusts_retention = true;
+	}
 	return records.n > 0 ? COPIER_APPEND : COPIER_FETCH;
 }
 

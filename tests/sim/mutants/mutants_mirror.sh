@@ -28,7 +28,7 @@ mutant a_batch_that_holds_the_log_start_is_refused broker/core/partition/copy_ru
 	's/b->base_offset < c->next && !c->is_empty/b->base_offset < c->next/'
 by 'scene/a_copy_that_missed_tombstones_stops mirror'
 mutant a_copy_misses_tombstones_silently $copier \
-	's/if \(may_miss_tombstones\(c, v, records\)\)/if (false)/'
+	's/return retention_ms >= 0 &&/return false &&/'
 by scene/the_sources_epoch_overtakes_the_copys
 mutant a_copys_leader_epoch_is_not_raised broker/core/partition/copy_rules.c \
 	's/if \(i32_max\(b->leader_epoch, 0\) >= c->leader_epoch\)/if (false)/' \

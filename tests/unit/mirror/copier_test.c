@@ -30,6 +30,8 @@ struct world {
 	int64_t uncommitted;   /* offsets above its high watermark */
 	bool lacks_epochs;     /* its Fetch is older than version 12 */
 	struct copy_view view; /* the settings and the clock */
+	bool compacts;         /* these two as the source describes them */
+	int64_t retention_ms;
 	struct copier copier;
 	int64_t n_written, n_requests;
 	uint8_t frame[RESPONSE_BATCHES * BATCH_BYTES];
@@ -140,7 +142,8 @@ static void begin(void)
 	w = (struct world){ .view = { .epochs = &w.copy.epochs,
 				      .delete_retention_ms = -1,
 				      .wall_ms = WALL_MS,
-				      .read_header = read_header } };
+				      .read_header = read_header },
+			    .retention_ms = -1 };
 	epoch_cache_init(&w.source.epochs);
 	epoch_cache_init(&w.copy.epochs);
 	epoch_cache_assign(&w.source.epochs, 0, 0);
@@ -226,6 +229,9 @@ static bool step(void)
 	action = copier_take_response(&w.copier, view(), &r);
 	if (action == COPIER_GET_RANGE)
 		action = copier_take_range(&w.copier, view(), w.source.start, r.high_watermark);
+	if (action == COPIER_GET_RETENTION &&
+	    copier_take_retention(&w.copier, view(), w.compacts, w.retention_ms) == COPIER_FETCH)
+		return true;
 	if (action == COPIER_APPEND)
 		append_records(r.records);
 	if (action == COPIER_SKIP) {
@@ -463,6 +469,22 @@ TEST(only_an_old_copy_that_finds_a_hole_is_stale)
 	w.view.gap_end = settle().gap_end;
 	copier_recheck(&w.copier);
 	EXPECT_EQ(settle().state, MIRROR_PARTITION_COPYING);
+}
+
+/* The hole is older than the copy, so no tombstone in it is needed. */
+TEST(a_slow_first_copy_of_a_log_that_is_no_longer_compacted_is_not_stale)
+{
+	for (int compacts = 0; compacts < 2; compacts++) {
+		begin();
+		w.compacts = compacts;
+		w.retention_ms = DAY_MS;
+		produce(20, 2);
+		compact_batch(10);
+		EXPECT(step());
+		pass_time(2 * DAY_MS);
+		EXPECT_EQ(settle().state,
+			  compacts ? MIRROR_PARTITION_STALE : MIRROR_PARTITION_COPYING);
+	}
 }
 
 TEST(a_first_copy_of_an_old_compacted_log_survives_a_restart)
