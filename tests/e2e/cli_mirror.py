@@ -12,7 +12,7 @@ import threading
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import TopicPartition
 from lib import mirror, records, web
-from lib.clients import producer, send_ok
+from lib.clients import producer, read_all, send_ok
 from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, free_base_port, main, test, wait_for
 from lib.members import consumer
 from lib.mirror import run, run_json
@@ -188,6 +188,40 @@ def a_partition_that_stops_again_is_not_called_resumed():
             expect("resumed" not in output, output)
             mirror.wait_partition_state(copy, "t", "gap")
             run(copy, "resume", "m", "--yes", "--no-wait")
+
+
+@test
+def a_stale_copy_that_is_kept_commits_no_aborted_record():
+    with mirror.pair() as (source, copy):
+        source.create("table", rf=1, cleanup_policy="compact", delete_retention_ms=1)
+        p = producer(source, transactional_id="x")
+        p.init_transactions(60)
+
+        def begin(key):
+            p.begin_transaction()
+            p.produce("table", b"1", key=key)
+            p.flush(60)
+        records.produce(source, "table", "-K", ":", data=b"first:1\n")
+        begin(b"aborted")
+        mirror.create(copy, source)
+        mirror.wait_caught_up(copy, source, "table")
+        run(copy, "pause", "m")
+        mirror.wait_partition_state(copy, "table", "idle")
+        p.abort_transaction(60)
+
+        def has_lost_marker():
+            begin(b"committed")
+            p.commit_transaction(60)
+            source.weir("topics", "compact", "table")
+            return 2 not in [int.from_bytes(b[:8], "big") for b in mirror.read_batches(source, "table")]
+        wait_for(has_lost_marker, 60, "the source to remove the marker")
+        records.produce(source, "table", "-K", ":", data=b"last:1\n")
+        copy.weir("mirror", "resume", "m", check=False)
+        for state in ("stale", "diverged", "stale"):
+            mirror.wait_partition_state(copy, "table", state)
+            run(copy, "resume", "m", "--keep-stale", "--yes")
+        mirror.wait_caught_up(copy, source, "table")
+        expect_eq({m.key() for m in read_all(copy, "table")}, {b"first", b"committed", b"last"}, "the keys of the copy")
 
 
 @test

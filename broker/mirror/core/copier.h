@@ -140,7 +140,8 @@ void copier_note_skip(struct copier *, const struct copy_view *);
 void copier_note_refusal(struct copier *, struct str records);
 /* A gap has fewer offsets than transactions are open before it: the copier stops, and proposes to
  * truncate at the first of them.  That leaves room, because each transaction that is open there
- * frees the offset of its marker.  No read_committed consumer has read further. */
+ * frees the offset of its marker.  No read_committed consumer has read further.  The same goes for
+ * a stale copy that was kept with open transactions. */
 void copier_note_narrow_gap(struct copier *, int64_t first_open);
 /* Up to where the log may follow the source's log start now; at most its start if not at all. */
 int64_t copier_get_trim(const struct copier *, const struct copy_view *);

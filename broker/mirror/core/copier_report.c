@@ -141,8 +141,8 @@ static void explain_divergence(const struct copier *c, const struct copy_view *v
 	else if (c->is_gap_narrow)
 		(void)snprintf(out, cap,
 			       "the source deleted records that may have ended the copy's open "
-			       "transactions, and the gap has too few offsets to abort them: weir "
-			       "mirror resume %s widens it by moving the records from offset "
+			       "transactions, and those cannot be aborted here: weir mirror "
+			       "resume %s moves the records from offset "
 			       "%" PRId64 " on to the trash",
 			       mirror, from);
 	else

@@ -180,6 +180,19 @@ static bool is_group_full(const struct group *g, const struct batch *next)
 	       (g->n > 0 && batch_last_offset(next) - g->v[0].view.base_offset > HOLE_WIDE);
 }
 
+/* A stale copy that an operator has kept may have transactions open whose markers the source has
+ * compacted away.  They cannot be aborted, because a marker may also still follow. */
+static bool may_pass_lost_marker(const struct partition *p, int64_t next, const struct batch *b)
+{
+	int64_t first_open;
+
+	if (next >= p->mirroring.gap_end || next < p->copy.skipped_to)
+		return false;
+	first_open = producers_first_open(&p->producers);
+	return first_open >= 0 && first_open < p->mirroring.truncate_offset &&
+	       (b->base_offset > next || (b->n_records == 0 && (b->attributes & BATCH_CONTROL)));
+}
+
 /* The batches before one that is refused are kept. */
 static enum mirrored_result write_records(struct partition *p, struct str rest,
 					  struct mirrored_append *out)
@@ -191,17 +204,24 @@ static enum mirrored_result write_records(struct partition *p, struct str rest,
 	enum copy_verdict verdict;
 	const char *fault;
 	struct batch b;
+	enum err e;
 
+	if (cursor.next < p->mirroring.gap_end && (e = partition_know_producers(p)))
+		return judge_error(p, e);
 	g.bytes = g.n = 0;
-	while ((verdict = copy_judge_batch(&cursor, rest, &b, &fault)) <= COPY_SKIP) {
+	for (int64_t next = cursor.next;
+	     (verdict = copy_judge_batch(&cursor, rest, &b, &fault)) <= COPY_SKIP;
+	     next = cursor.next) {
 		rest = (struct str){ rest.at + b.size, rest.n - (size_t)b.size };
 		if (verdict == COPY_SKIP)
 			continue;
-		if (is_group_full(&g, &b)) {
+		if (is_group_full(&g, &b) || (g.n > 0 && may_pass_lost_marker(p, next, &b))) {
 			if ((result = write_group(p, &g, out)))
 				return result;
 			g.bytes = g.n = 0;
 		}
+		if (may_pass_lost_marker(p, next, &b))
+			return MIRRORED_NARROW_GAP;
 		g.v[g.n++] = (struct plog_batch){ b.at, b.at + BATCH_HEADER_BYTES, b };
 		g.bytes += b.size;
 	}

@@ -15,7 +15,7 @@ enum mirrored_result {
 	MIRRORED_FULL,        /* this disk or a required follower's: retry */
 	MIRRORED_NEEDS_EPOCH, /* the controller must first raise the leader epoch above `epoch` */
 	MIRRORED_INVALID,     /* a batch is damaged, too large, or of an old format: see `text` */
-	MIRRORED_NARROW_GAP,  /* it has too few offsets to abort all open transactions */
+	MIRRORED_NARROW_GAP,  /* open transactions may have ended in it, and cannot be aborted */
 	MIRRORED_OFFLINE,     /* the partition has failed, and its listeners were notified */
 };
 struct mirrored_append {
