@@ -19,14 +19,14 @@
 #define FETCH_ARENA_MAX ((size_t)256 << 20)
 
 enum fetch_place {
-	PLACE_NONE,       /* it has nothing to do with the source */
-	PLACE_RESTING,    /* until wake_ms */
-	PLACE_SEEKING,    /* waits for Metadata */
-	PLACE_RANGING,    /* waits for ListOffsets */
-	PLACE_RANGED,     /* is in that request */
+	PLACE_NONE,     /* it has nothing to do with the source */
+	PLACE_RESTING,  /* until wake_ms */
+	PLACE_SEEKING,  /* waits for Metadata */
+	PLACE_RANGING,  /* waits for ListOffsets */
+	PLACE_RANGED,   /* is in that request */
 	PLACE_DESCRIBING, /* waits for DescribeConfigs, or is in that request */
-	PLACE_FETCHING,   /* a member of its link */
-	PLACE_RAISING,    /* waits for the controller */
+	PLACE_FETCHING, /* a member of its link */
+	PLACE_RAISING,  /* waits for the controller */
 };
 
 /* A broker answers a connection's requests one by one.  So a partition that joins during the
@@ -51,8 +51,8 @@ struct mirror_partition {
 	bool is_copy;
 
 	enum fetch_place place;
-	struct list queue;           /* in the list of its place */
-	struct source_link *link;    /* while ranging, describing or fetching */
+	struct list queue;        /* in the list of its place */
+	struct source_link *link; /* while ranging, describing or fetching */
 	struct append_waiter queued; /* while it rests because of its log */
 	int64_t wake_ms, backoff_ms, ranged_ms, stopped_ms;
 	int32_t epoch_needed; /* while raising: the leader epoch must be higher */
@@ -86,10 +86,10 @@ struct source_link {
 	struct list node;
 	int32_t broker;
 	struct fetch_line lines[FETCH_LINES];
-	struct list members;               /* those that got records last are at the end */
-	struct list changes;               /* members whose position the session does not know */
-	struct list forgotten;             /* struct forgotten: former members that it still has */
-	int32_t n_members, n_outside;      /* the latter are not in the session yet */
+	struct list members;   /* those that got records last are at the end */
+	struct list changes;   /* members whose position the session does not know */
+	struct list forgotten; /* struct forgotten: former members that it still has */
+	int32_t n_members, n_outside; /* the latter are not in the session yet */
 	int32_t session_id, session_epoch; /* with epoch 0 the next request is a full one */
 	int16_t session_version;
 	int64_t heard_ms;      /* the session's last response */
@@ -119,10 +119,10 @@ struct fetcher {
 
 	struct list resting, seeking, raising;
 	struct list sought, raised; /* those of the last two that are in a request */
-	int64_t wake_ms;            /* of the first resting partition, or earlier */
-	int64_t trim_ms; /* when postponed trims are retried; INT64_MAX: there are none */
+	int64_t wake_ms;       /* of the first resting partition, or earlier */
+	int64_t trim_ms;       /* when postponed trims are retried; INT64_MAX: there are none */
 	struct timer timer;
-	int64_t timer_us; /* for when it is set; INT64_MAX: it is not */
+	int64_t timer_us;      /* for when it is set; INT64_MAX: it is not */
 
 	struct fetch_line lookup;  /* Metadata for the seeking partitions, from any broker */
 	struct fetch_line refresh; /* Metadata for all, from each broker in turn */
@@ -133,7 +133,7 @@ struct fetcher {
 	struct epoch_raise *raise;    /* in flight, or NULL */
 
 	struct bandwidth *bandwidth; /* the broker's, for this mirror */
-	int64_t limit, rate;         /* of the mirror; this broker's share, or THROTTLE_NONE */
+	int64_t limit, rate; /* of the mirror; this broker's share, or THROTTLE_NONE */
 };
 
 struct fetchers {

@@ -24,9 +24,9 @@ struct copy_view {
 	int64_t end;          /* where the log continues; after a skip, beyond its last batch */
 	int64_t compacted_to; /* here */
 	const struct epoch_cache *epochs; /* from local_start on */
-	int64_t delete_retention_ms;      /* -1: the topic is not compacted */
-	int64_t gap_end;                  /* records below it may be missing; or MIRROR_NO_GAP */
-	bool is_new; /* nothing was copied yet, or an operator emptied the log */
+	int64_t delete_retention_ms; /* -1: the topic is not compacted */
+	int64_t gap_end;             /* records below it may be missing; or MIRROR_NO_GAP */
+	bool is_new;                 /* nothing was copied yet, or an operator emptied the log */
 	bool follows_deletions;
 	int64_t now_ms, wall_ms; /* monotonic; since 1970 */
 	int64_t began_wall_ms;   /* when the copy began from nothing; 0: unknown */
@@ -36,12 +36,12 @@ struct copy_view {
 };
 
 enum copier_action {
-	COPIER_FETCH,         /* from copier_get_position */
-	COPIER_APPEND,        /* the response's records; then copier_note_append */
-	COPIER_SKIP,          /* to source_start; then copier_note_skip */
-	COPIER_GET_RANGE,     /* the source's start and end; then copier_take_range */
+	COPIER_FETCH,     /* from copier_get_position */
+	COPIER_APPEND,    /* the response's records; then copier_note_append */
+	COPIER_SKIP,      /* to source_start; then copier_note_skip */
+	COPIER_GET_RANGE, /* the source's start and end; then copier_take_range */
 	COPIER_GET_RETENTION, /* the source's configs of compaction; then copier_take_retention */
-	COPIER_RETRY,         /* after a backoff; first with Metadata, if broker is -1 */
+	COPIER_RETRY,     /* after a backoff; first with Metadata, if broker is -1 */
 	COPIER_STOP,
 };
 
@@ -97,9 +97,8 @@ struct copier {
 	/* The copy has all that the source had at complete_ms; at mark_ms that took mark_end. */
 	int64_t complete_ms, mark_ms, mark_end;
 	int64_t tombstones_ms; /* those that the copy still needs were not compacted before then */
-	/* False after an interruption, in which the copy may have missed a change of configs. */
-	bool trusts_retention;
-	int64_t newest_ms; /* of the copied records, on the monotonic clock */
+	bool trusts_retention; /* false after an interruption, which may hide a change of configs */
+	int64_t newest_ms;     /* of the copied records, on the monotonic clock */
 	int64_t copied_end, sample_bytes, sample_offsets; /* for the lag */
 };
 
