@@ -126,7 +126,7 @@ static void end_replay(void *arg, enum err e)
 			  "the coordinator cannot read its partition and is unavailable until "
 			  "another broker leads it",
 			  F_Z("partition", c->p->dir_name), F_Z("error", err_text(e)));
-		coord_release(c, KERR_NOT_COORDINATOR);
+		coord_release(c, KERR_COORDINATOR_NOT_AVAILABLE);
 	} else if (c->kind->restore) {
 		c->kind->restore(c);
 	} else {
@@ -136,7 +136,9 @@ static void end_replay(void *arg, enum err e)
 
 static void load(void *arg)
 {
-	static const struct replay_ops ops = { replay_record, end_replay };
+	static const struct replay_ops ops = { .take = replay_record,
+					       .done = end_replay,
+					       .awaits_lost_records = true };
 	struct coord *c = arg;
 
 	c->state = COORD_LOADING;
@@ -291,7 +293,8 @@ static void ask_work(struct call *call)
 	a->since_us = env_mono_us(call->to->env);
 	a->disk_before_us = c ? coord_sum_disk_waits(c, a->since_us) : 0;
 	if (!c || c->state == COORD_FAILED) {
-		coord_respond(a, KERR_NOT_COORDINATOR);
+		/* NOT_COORDINATOR would make a list of groups skip the partition silently. */
+		coord_respond(a, c ? KERR_COORDINATOR_NOT_AVAILABLE : KERR_NOT_COORDINATOR);
 	} else if (c->state == COORD_READY && !(c->kind->waits_for_commit && c->load_end >= 0)) {
 		a->work(c, a);
 	} else {

@@ -502,7 +502,7 @@ static enum err find_batch_end(const struct partition *p, int64_t from, int64_t 
 
 static void start_read(struct letter_queue *q)
 {
-	static const struct replay_ops ops = { take_record, end_read };
+	static const struct replay_ops ops = { .take = take_record, .done = end_read };
 	int64_t from = i64_max(q->cursor->next, partition_get_start(q->source));
 	enum err e = ERR_OK;
 

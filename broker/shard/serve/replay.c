@@ -88,13 +88,11 @@ static enum err read_local(struct replay *r, int64_t offset)
 }
 
 /* False: the damage at this offset stays. */
-static bool request_repair(struct partition *p, int64_t offset)
+static bool request_repair(const struct replay *r, int64_t offset)
 {
-	int64_t bound = INT64_MAX;
-
-	return cold_read_is_served(p) &&
-	       scrubbing_admits(p, offset, &bound) != KERR_CORRUPT_MESSAGE &&
-	       scrubbing_suspect(p, offset);
+	return cold_read_is_served(r->p) &&
+	       (r->ops->awaits_lost_records || !scrubbing_is_lost(r->p, offset, offset + 1)) &&
+	       scrubbing_suspect(r->p, offset);
 }
 
 static void go_on(struct replay *r)
@@ -108,7 +106,7 @@ static void go_on(struct replay *r)
 	}
 	e = remote_read_records(r->p, &range, &r->span, NULL);
 	if (e == ERR_NOT_FOUND && (e = read_local(r, range.offset)) == ERR_CORRUPT &&
-	    request_repair(r->p, range.offset)) {
+	    request_repair(r, range.offset)) {
 		timer_after_ms(r->p->shard->env, &r->more, REPAIR_WAIT_MS);
 		return;
 	}

@@ -17,6 +17,7 @@ struct replay_ops {
 	void (*take)(void *arg, const struct batch *, const struct record *);
 	/* ERR_CORRUPT: a batch can be neither read nor repaired; ERR_IO, ERR_NOFILES. */
 	void (*done)(void *arg, enum err);
+	bool awaits_lost_records; /* a replica with an intact copy may yet return */
 };
 /* Records in [from, to), as far as they are not deleted. */
 struct replay *replay_start(struct partition *, int64_t from, int64_t to, const struct replay_ops *,
