@@ -15,6 +15,8 @@ struct read_check {
 must_check enum err plog_read_verified(struct plog *, int64_t offset, int64_t bound,
 				       int64_t max_bytes, unsigned flags, int32_t epoch_max,
 				       struct plog_read *);
+/* For bytes that may have come from a disk unnoticed, as when another process reads the files. */
+void plog_distrust_all(struct plog *);
 
 /* ---- for the log's own files ----------------------------------------------------------------- */
 
@@ -25,4 +27,3 @@ must_check enum err plog_verify_span(struct plog *, int32_t segment, int64_t bou
 void plog_note_verified(struct plog *, int32_t segment, const struct plog_read *); /* by a job */
 /* The segment's bytes may come from the disk, or it has been replaced. */
 void plog_distrust_segment(struct plog *, int32_t segment);
-void plog_distrust_all(struct plog *);

@@ -547,7 +547,7 @@ static void load_reconcile(const struct open_job *j)
 		p->reconcile.checkpointed_high_watermark = j->found->high_watermark;
 	if (!j->options.is_vouched || j->found->high_watermark > plog_end(p->log))
 		removed_to = i64_min(removed_to, plog_end(p->log));
-	p->reconcile.tombstones_removed_to = removed_to;
+	p->reconcile.tombstones_removed_to = p->reconcile.expired_to = removed_to;
 }
 
 /* The high watermark of the checkpoint, clamped to what the log has; damage is

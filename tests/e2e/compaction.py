@@ -403,8 +403,7 @@ def damage_is_named_and_stops_nobody_else():
         with open(first, "r+b") as f:
             f.seek(200)
             f.write(was)
-        c.restart(1)    # the broker would look again only after ten minutes
-        c.wait_leader("bad")
+        wait_for(lambda: "no replica has" not in c.weir("cluster", "health", check=False).stdout, 30, "the next attempt")
         c.weir("topics", "compact", "bad", timeout=60)
         expect_eq(alive(read(c, "bad")[1]), alive(tables["bad"]), "the table, when it was mended")
 

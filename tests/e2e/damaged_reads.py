@@ -15,6 +15,7 @@ from lib.clients import producer, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.history import equal_replicas
 from lib.share_consumer import ShareConsumer, configure_group
+from logdirs import two_dirs
 
 BASE_OFFSET, EPOCH, ATTRIBUTES, VALUE = (7, 0x10), (13, 1), (22, 0x20), (80, 1)  # position in a batch, and bits
 
@@ -45,6 +46,22 @@ def start(c):
 def lead_with(c, topic, broker, isr=(1, 2, 3)):
     c.wait_isr(topic, list(isr))
     c.weir("leaders", "elect", f"{topic}-0", "--to", str(broker))
+
+
+def reassign(c, **more):
+    plan = pathlib.Path(c.dir, "plan.json")
+    plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2, 3], **more}]}))
+    c.weir("replicas", "reassign", "--plan", str(plan), "--wait", "30s")
+
+
+def check_health(c):
+    return c.weir("cluster", "health", check=False).stdout
+
+
+def purge(c, broker, topic):
+    """The cluster's last check of all files would report the damage."""
+    c.weir("topics", "delete", topic, "--purge", "--yes")
+    wait_for(lambda: not glob.glob(f"{c.dir}/broker-{broker}/data/{topic}-0*"), 20, "the damaged log to be deleted")
 
 
 @test
@@ -108,9 +125,7 @@ def a_new_replica_gets_past_damage_in_the_leaders_log():
         flip(c.log_dir(1, "t"), 1, VALUE)
         start(c)
         lead_with(c, "t", 1, isr=(1, 2))
-        plan = pathlib.Path(c.dir, "plan.json")
-        plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2, 3]}]}))
-        c.weir("replicas", "reassign", "--plan", str(plan), "--wait", "30s")
+        reassign(c)
         c.wait_isr("t", [1, 2, 3])
         equal_replicas(c, "t")
 
@@ -138,17 +153,66 @@ def a_coordinator_loads_its_partition_after_the_repair():
 
 
 @test
-def compaction_requests_the_repair_that_it_needs():
+def a_compacted_peer_repairs_a_log_unless_it_has_removed_tombstones():
+    def compact_without_tombstone():
+        send_ok(p, "expired", b"x", key="later")
+        c.weir("topics", "compact", "expired", check=False)
+        return b"deleted" not in c.log_bytes(1, "expired") + c.log_bytes(2, "expired")
+
     with Cluster() as c:
-        c.create("t", [[1, 2, 3]], min_insync_replicas=3, cleanup_policy="compact")
-        write(c, "t", 5000)
+        p = producer(c)
+        for topic, retention_ms in (("superseded", 86400000), ("expired", 1)):
+            c.create(topic, [[1, 2, 3]], min_insync_replicas=3, cleanup_policy="compact", delete_retention_ms=retention_ms)
+            send_ok(p, topic, b"x", key="deleted")
+            send_ok(p, topic, None if topic == "expired" else b"y", key="deleted")
+            send_ok(p, topic, None, key="deleted" if topic == "superseded" else "other")
+            write(c, topic, 5000)
+        c.weir("configs", "set", "brokers/3", "log.scrub.bytes.per.second=0")    # until the peers have compacted
         c.weir("local", "down")
-        flip(c.log_dir(3, "t"), 1, VALUE)
+        for topic in ("superseded", "expired"):
+            flip(c.log_dir(3, topic), 1, ATTRIBUTES)
         start(c)
-        c.wait_isr("t", [1, 2, 3])
-        c.weir("topics", "compact", "t", check=False)
-        wait_for(lambda: "segment was repaired" in c.log_text(3), 20, "the repair")
-        c.weir("topics", "compact", "t")
+        for topic in ("superseded", "expired"):
+            c.wait_isr(topic, [1, 2, 3])
+        c.weir("topics", "compact", "superseded", check=False)
+        wait_for(compact_without_tombstone, 30, "the peers to remove the tombstone")
+        c.weir("configs", "set", "brokers/3", "log.scrub.bytes.per.second=2097152")
+        wait_for(lambda: c.weir("topics", "compact", "superseded", check=False).returncode == 0, 30, "a repair and a compaction")
+        c.weir("topics", "compact", "expired", check=False)
+        wait_for(lambda: "expired-0: no replica has offsets 1 to 1" in check_health(c), 20, "the repair to be refused")
+        purge(c, 3, "expired")
+
+
+@test
+def a_file_that_is_cut_under_a_running_broker_is_repaired():
+    cases = {"closed": 1048576, "active": 1 << 30}
+    with Cluster() as c:
+        wanted = {}
+        for topic, segment_bytes in cases.items():
+            c.create(topic, [[1, 2, 3]], min_insync_replicas=3, segment_bytes=segment_bytes)
+            wanted[topic] = write(c, topic, 300000)
+        c.weir("local", "down")
+        start(c)
+        for topic in cases:
+            lead_with(c, topic, 1)
+            os.truncate(min(glob.glob(c.log_dir(1, topic) + "/*.log")), 400000)
+            expect(values(c, topic) == wanted[topic], f"the records of {topic} differ")
+            equal_replicas(c, topic)
+
+
+@test
+def a_move_to_another_disk_does_not_hide_damage():
+    with Cluster() as c:
+        dirs = two_dirs(c)[1]
+        c.create("t", [[1, 2, 3]], min_insync_replicas=3)
+        wanted = write(c, "t", 5000)
+        c.weir("local", "down")
+        source, target = dirs if os.path.isdir(dirs[0] + "/t-0") else reversed(dirs)
+        flip(source + "/t-0", 1, VALUE)
+        start(c)
+        lead_with(c, "t", 1)
+        reassign(c, log_dirs=[target, "any", "any"])
+        expect(os.path.isdir(target + "/t-0") and values(c, "t") == wanted, "the moved records differ")
 
 
 @test
@@ -190,9 +254,8 @@ def an_only_replica_serves_the_records_around_its_damage():
         expect(read_until_error(0) == (wanted[:2], KafkaError.INVALID_MSG), "no records before the damage, or no error")
         expect(read_until_error(3) == (wanted[3:], KafkaError._PARTITION_EOF), "no records after the damage")
         consumer.close()
-        wait_for(lambda: "no replica has offsets 2 to 2" in c.weir("cluster", "health", check=False).stdout, 20, "health to name them")
-        c.weir("topics", "delete", "t", "--purge", "--yes")    # the check of all files would report it
-        wait_for(lambda: not glob.glob(c.dir + "/broker-1/data/t-0*"), 20, "the damaged log to be deleted")
+        wait_for(lambda: "no replica has offsets 2 to 2" in check_health(c), 20, "health to name them")
+        purge(c, 1, "t")
 
 
 if __name__ == "__main__":

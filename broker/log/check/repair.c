@@ -100,6 +100,7 @@ void mend_begin(struct scrub_round *r)
 		/* Up to the first bad batch the check found all well. */
 		r->is.from = r->next_offset = r->facts.next_offset;
 		e = gap_from(r, r->facts.valid_bytes);
+		r->is.from = i64_min(r->is.from, r->is.to); /* after a raised base offset */
 		r->next_offset = r->is.base;
 	}
 	scrub_fail(r, e);
@@ -163,8 +164,8 @@ static enum err good_at(struct scrub_round *r, int64_t at, struct batch *b, bool
 	return crc_at(r, at, b, is_good);
 }
 
-/* Where offsets may be missing an offset that is too high shows in the next batch only, which then
- * begins below this one's end. */
+/* Where offsets may be missing, a wrong base offset shows only in that two batches overlap.  Either
+ * of them may be the damaged one. */
 static enum err is_overtaken(struct scrub_round *r, int64_t at, const struct batch *b, bool *out)
 {
 	struct batch next;
@@ -250,7 +251,8 @@ static void next_place(struct scrub_round *r)
 		r->next_offset = batch_last_offset(&b) + 1;
 	} else if (e == ERR_OK) {
 		r->is.from = r->next_offset;
-		if ((e = gap_from(r, r->at)) == ERR_OK && r->is.from < r->is.to)
+		if ((e = gap_from(r, is_wrong ? r->at + b.size : r->at)) == ERR_OK &&
+		    r->is.from < r->is.to)
 			e = heal(r, &is_good);
 		if (e == ERR_OK && (is_good || r->is.from == r->is.to))
 			gap_closed(r);
@@ -280,10 +282,10 @@ static enum err heal(struct scrub_round *r, bool *is_good)
 
 /* ---- from another replica -------------------------------------------------------------------- */
 
-/* Where another replica may have compacted what we have not, its lack says nothing. */
+/* Another replica may have removed a tombstone whose key still has a value here. */
 static bool must_be_whole(const struct scrub_round *r)
 {
-	return r->is_dense || r->is.to > r->order.clean_to;
+	return r->is_dense || (r->is.to > r->order.clean_to && !r->is.accepts_holes);
 }
 
 static bool is_welcome(const struct scrub_round *r, const struct batch *b)

@@ -167,7 +167,9 @@ static enum err begin_check(struct scrub_round *r)
 	if (e == ERR_OK && (r->source.size[SEGMENT_LOG] < r->bytes ||
 			    (r->source.size[SEGMENT_LOG] > r->bytes && !r->is.is_active)))
 		take_problem(r, SEGMENT_LOG, 0, "its file has the wrong size");
-	r->source.size[SEGMENT_LOG] = i64_min(r->source.size[SEGMENT_LOG], r->bytes);
+	if (e == ERR_OK)
+		r->bytes = r->source.size[SEGMENT_LOG] =
+			i64_min(r->source.size[SEGMENT_LOG], r->bytes);
 	segment_check_begin(&r->check, &r->source, &r->facts);
 	return e;
 }

@@ -44,6 +44,7 @@ struct scrub {
 	const char *what;      /* ROTTEN: the first thing that is wrong */
 	int64_t from, to;      /* ROTTEN: offsets that cannot be read; none: only its indexes
 				  are wrong.  WANTS: see there */
+	bool accepts_holes;    /* set for scrub_give: the replica lacks only superseded records */
 	int64_t read_bytes, written_bytes;
 	int64_t n_mended, n_lost; /* places; lost: nobody had them, they stay as they are */
 };

@@ -380,6 +380,8 @@ static enum err copy_batch(struct round *r, const struct batch *b)
 	struct compact_result out = { .fate = COMPACT_DROP };
 
 	r->epoch = b->leader_epoch;
+	if (compact_has_expired(&r->rules, b))
+		r->is.expired_to = i64_max(r->is.expired_to, batch_last_offset(b) + 1);
 	if (!r->is_trying || !is_of_txn(b))
 		compact_filter_batch(r->filter, &r->rules, b, compact_txns_pass(&r->txns, b),
 				     is_landmark, &out);

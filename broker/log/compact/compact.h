@@ -49,6 +49,7 @@ struct compaction {
 	enum compaction_state state;
 	enum err err;
 	int64_t upto;
+	int64_t expired_to; /* it removes no tombstone or marker from here on, so far */
 	bool is_map_full;
 	struct compact_counts counts;
 };

@@ -125,7 +125,7 @@ bool compact_filter_index(struct compact_filter *f, struct compact_map *map, con
 
 /* ---- second pass: who stays? ----------------------------------------------------------------- */
 
-static bool has_passed(const struct compact_rules *rules, const struct batch *b)
+bool compact_has_expired(const struct compact_rules *rules, const struct batch *b)
 {
 	return rules->may_forget && (b->attributes & BATCH_DELETE_HORIZON) &&
 	       b->base_timestamp_ms <= rules->now_ms;
@@ -153,7 +153,8 @@ void compact_filter_batch(struct compact_filter *f, const struct compact_rules *
 	int n;
 
 	*out = (struct compact_result){ .fate = COMPACT_KEEP, .batch = *b };
-	if (b->n_records == 0 || txn == TXN_ABORTED || (txn == TXN_EMPTY && has_passed(rules, b))) {
+	if (b->n_records == 0 || txn == TXN_ABORTED ||
+	    (txn == TXN_EMPTY && compact_has_expired(rules, b))) {
 		drop_all(rules, b, is_landmark, out);
 		return;
 	}
@@ -224,7 +225,7 @@ static bool sift(struct compact_filter *f, const struct compact_rules *rules, co
 		return true;
 	if (!record_of_key(b, k, &r))
 		return false;
-	if (must_stay || !str_null(r.value) || !has_passed(rules, b))
+	if (must_stay || !str_null(r.value) || !compact_has_expired(rules, b))
 		keep(f, k, &r, sum);
 	return true;
 }

@@ -53,6 +53,8 @@ void compact_filter_free(struct compact_filter *);
  * was no room; INT64_MAX: all went in.  False: the batch cannot be read. */
 must_check bool compact_filter_index(struct compact_filter *, struct compact_map *,
 				     const struct batch *, int64_t from, int64_t *full);
+/* Its tombstones, or its marker, may be removed now. */
+bool compact_has_expired(const struct compact_rules *, const struct batch *);
 /* txn: what compact_txns_pass said. */
 void compact_filter_batch(struct compact_filter *, const struct compact_rules *,
 			  const struct batch *, enum compact_txn txn, bool is_landmark,

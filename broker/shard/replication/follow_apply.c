@@ -72,6 +72,7 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 	if (reconcile_has_uncompared_tail(p, r->log_start_offset))
 		return restart_log(p, r->log_start_offset, behind_leader, NULL);
 	p->reconcile.checkpointed_high_watermark = 0;
+	p->reconcile.expired_to = i64_max(p->reconcile.expired_to, r->tombstones_removed_to);
 	if (r->tombstones_removed_to > p->reconcile.tombstones_removed_to) {
 		if (reconcile_missed_tombstones(p, r->tombstones_removed_to))
 			return fetch_anew(p, r);

@@ -237,6 +237,7 @@ static void slice_done(struct job *job)
 	struct throttle *t = &s->broker->cleaner_throttle;
 
 	r->p->compact->counts = *c;
+	r->p->reconcile.expired_to = i64_max(r->p->reconcile.expired_to, r->round->expired_to);
 	throttle_take(t, rate_of(s), now_us, bytes - r->counted_bytes);
 	r->counted_bytes = bytes;
 	if (is_over(r) || r->round->state == COMPACTION_OVER ||

@@ -11,6 +11,7 @@
 #include "broker/log/log.h"
 #include "broker/log/format/partition_meta.h"
 #include "broker/shard/dirs/dir_assignments.h"
+#include "broker/log/read_check.h"
 #include "broker/log/start_marker.h"
 #include "broker/shard/dirs/second_copy.h"
 #include "broker/shard/partition/aborts.h"
@@ -180,6 +181,7 @@ static void adopt_copy(struct move *m, const struct move_swap *s)
 	m->future.log = NULL;
 	p->dir = m->dir;
 	plog_set_config(p->log, &config);
+	plog_distrust_all(p->log); /* the copy has not verified them */
 	plog_share_files(p->log, &p->shard->files, p);
 	p->lacks_producers = false;
 	aborts_saved(p, m->end);

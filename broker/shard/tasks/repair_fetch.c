@@ -96,6 +96,9 @@ static void take(struct repair_fetch *c, struct reader *r)
 	records = &out->responses->partitions->records;
 	c->answer.error = (enum kerr)out->responses->partitions->error_code;
 	c->answer.end = out->responses->partitions->high_watermark;
+	c->answer.has_only_superseded_holes =
+		out->responses->partitions->has_holes &&
+		out->responses->partitions->tombstones_removed_to <= 0;
 	/* The reader's bytes are gone when this returns. */
 	if (records->n > 0)
 		c->answer.records = arena_str(
@@ -120,7 +123,7 @@ void repair_fetch_send(struct repair_fetch *c, int64_t offset)
 	schema_init(&fetch_request_schema, &in);
 	schema_init(&fetch_request_topic_schema, &t);
 	schema_init(&fetch_request_partition_schema, &one);
-	in.replica_state.replica_id = -2; /* reads like a consumer, and is charged to nobody */
+	in.replica_id = -2; /* reads like a consumer, and is charged to nobody */
 	in.min_bytes = 1;
 	in.max_bytes = PIECE_BYTES;
 	in.rack_id = STR("");

@@ -16,5 +16,6 @@ struct repair_fetch_response {
 	struct str records; /* until the next question */
 	int64_t end;        /* its high watermark */
 	int32_t broker;
+	bool has_only_superseded_holes; /* it is compacted, but has lost no tombstone or marker */
 };
 const struct repair_fetch_response *repair_fetch_response(const struct repair_fetch *);

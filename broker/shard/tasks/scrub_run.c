@@ -24,6 +24,7 @@
 
 #define SLICE_BYTES (1 << 20)
 #define AGAIN_MS 600000 /* what nobody has, or no room */
+#define RETRY_MS 2000   /* the former at first: a replica may be restarting, or under repair */
 #define SOON_MS 1000    /* something else has the log now */
 #define WAIT_MS 1000    /* at most: the partition may be wanted otherwise meanwhile */
 #define COMPACT_MS 100  /* until compaction has let go of the log */
@@ -268,8 +269,7 @@ static void ask(struct scrub_run *r)
 
 static void lose(struct scrub_run *r)
 {
-	struct scrub_place place = { r->s->from, r->s->to, true,
-				     env_mono_ms(r->p->shard->env) + AGAIN_MS };
+	struct scrub_place place = { r->s->from, r->s->to, .is_lost = true };
 
 	if (r->n_lost < SCRUB_PLACES_MAX)
 		r->lost[r->n_lost++] = place;
@@ -313,6 +313,7 @@ static void give_work(struct job *job)
 	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
 	const struct repair_fetch_response *a = repair_fetch_response(r->others);
 
+	r->s->accepts_holes = a->has_only_superseded_holes;
 	r->is_useful = scrub_give(r->s, (const uint8_t *)a->records.at, a->records.n,
 				  a->records.n == 0 && a->end >= r->s->to);
 }
@@ -405,6 +406,19 @@ static void put_off(struct scrub_run *r)
 	r->again_ms = e == ERR_NOSPACE ? AGAIN_MS : SOON_MS;
 }
 
+static void note_result(struct scrub_run *r)
+{
+	struct scrub_note *n = r->p->scrubbed.note;
+
+	if (r->n_lost > 0)
+		n->retry_ms = i64_min(i64_max(2 * n->retry_ms, RETRY_MS), AGAIN_MS);
+	for (int i = 0; i < r->n_lost; i++)
+		r->lost[i].again_ms = env_mono_ms(r->p->shard->env) + n->retry_ms;
+	scrubbing_note(r->p, r->s->base, r->s->end, r->lost, r->n_lost);
+	if (n && n->n == 0)
+		n->retry_ms = 0;
+}
+
 static void segment_over(struct scrub_run *r, bool is_well)
 {
 	struct partition *p = r->p;
@@ -417,7 +431,7 @@ static void segment_over(struct scrub_run *r, bool is_well)
 		return;
 	}
 	if (is_well)
-		scrubbing_note(p, r->s->base, r->s->end, r->lost, r->n_lost);
+		note_result(r);
 	else
 		put_off(r);
 	if (!r->is_urgent)

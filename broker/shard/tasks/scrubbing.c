@@ -13,6 +13,7 @@
 
 #define AGAIN_MS 600000 /* until what nobody has is looked for again */
 #define SOON_MS 1000
+#define TRUST_MS 30000 /* at most, for cached bytes: another process may have loaded them again */
 
 void scrubbing_init(struct shard *s)
 {
@@ -77,6 +78,10 @@ void scrubbing_care(struct partition *p)
 	struct scrubbed *s = &p->scrubbed;
 	int64_t now_ms = env_mono_ms(p->shard->env);
 
+	if (s->trust_period != (uint8_t)(now_ms / TRUST_MS) && !plog_is_lent(p->log)) {
+		s->trust_period = (uint8_t)(now_ms / TRUST_MS);
+		plog_distrust_all(p->log);
+	}
 	if (!is_on(p->shard) || !list_empty(&s->node) || scrubbing_get_queue(p)->at == p)
 		return;
 	if (s->due_ms == 0)
@@ -270,7 +275,8 @@ static void put(struct scrub_note *n, const struct scrub_place *place)
 void scrubbing_note(struct partition *p, int64_t from, int64_t to, const struct scrub_place *v,
 		    int n)
 {
-	struct scrub_note *was = p->scrubbed.note, now = { .is_mending = was && was->is_mending };
+	struct scrub_note *was = p->scrubbed.note, now = { .is_mending = was && was->is_mending,
+							   .retry_ms = was ? was->retry_ms : 0 };
 	int i = 0;
 
 	if (!was && n == 0)

@@ -26,6 +26,7 @@ struct scrub_note { /* NULL: nothing was ever wrong */
 	struct scrub_place v[SCRUB_PLACES_MAX]; /* ascending */
 	int n;
 	bool is_mending;
+	int64_t retry_ms; /* doubles with each repair that leaves records lost; 0: none has */
 };
 struct scrubbed { /* of a partition */
 	struct list node;        /* on a queue's list of those that are due */
@@ -33,6 +34,7 @@ struct scrubbed { /* of a partition */
 	int64_t next;            /* offset to go on from */
 	int64_t suspect;         /* is_urgent: a look at this one's segment comes first */
 	bool is_urgent;
+	uint8_t trust_period; /* in which its log last forgot what was verified */
 	bool is_rolling; /* its active segment is damaged */
 	struct scrub_note *note;
 };

@@ -20,3 +20,6 @@ mutant evicted_records_stay_trusted broker/log/read_check.c \
 by scene/a_leader_with_a_damaged_uncommitted_record_is_replaced
 mutant uncommitted_damage_waits_for_a_repair broker/shard/tasks/scrubbing.c \
 	's/offset >= p->replica.high_watermark/false/'
+by scene/damage_in_cached_records_is_found_once_they_are_old
+mutant cached_records_are_trusted_for_ever broker/shard/tasks/scrubbing.c \
+	's/plog_distrust_all\(p->log\);//'

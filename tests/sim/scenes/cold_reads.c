@@ -200,6 +200,21 @@ static void damage_in_evicted_records_is_repaired_before_they_are_read(struct st
 	expect(s, leader(s) == X, "X to lead still");
 }
 
+/* As if another process had read the file after an eviction. */
+static void damage_in_cached_records_is_found_once_they_are_old(struct stage *s)
+{
+	s->cluster->world->cache_us = (int64_t)1000 * SECOND;
+	open_stage(s, &(struct staging){ .min_isr = 3 });
+	acked(s, "M1", ALL);
+	acked(s, "M2", ALL);
+	acked(s, "M3", ALL);
+	pass_ms(s, 32000);
+	flip_byte(s, X, "M2");
+	read_on(s, X);
+	wait_read(s, "M3");
+	expect_everywhere(s, "M1 M2 M3");
+}
+
 /* Its followers could never commit the record, so X must not wait for a repair. */
 static void a_leader_with_a_damaged_uncommitted_record_is_replaced(struct stage *s)
 {
@@ -222,6 +237,8 @@ static void a_leader_with_a_damaged_uncommitted_record_is_replaced(struct stage 
 const struct scene cold_read_scenes[] = {
 	{ "damage_in_evicted_records_is_repaired_before_they_are_read",
 	  damage_in_evicted_records_is_repaired_before_they_are_read },
+	{ "damage_in_cached_records_is_found_once_they_are_old",
+	  damage_in_cached_records_is_found_once_they_are_old },
 	{ "a_leader_with_a_damaged_uncommitted_record_is_replaced",
 	  a_leader_with_a_damaged_uncommitted_record_is_replaced },
 	{ "a_fetch_of_only_cold_records_waits_for_them",

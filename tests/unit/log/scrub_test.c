@@ -371,6 +371,30 @@ TEST(a_last_batch_that_was_superseded_leaves_a_header_in_its_place)
 }
 
 /* Its checksum says nothing of offsets and epochs. */
+/* Whether the second batch's offset is lowered or the first one's raised, the two overlap. */
+TEST(both_batches_that_overlap_in_a_compacted_log_are_replaced)
+{
+	for (int damaged = 1; damaged <= 2; damaged++) {
+		const uint8_t *bytes;
+		struct story s;
+		char path[128];
+		int64_t at = 0, n;
+
+		begin(&s, 9);
+		s.kit.o.config.compacted = true;
+		plog_set_config(s.kit.l, &s.kit.o.config);
+		path_of(path, sizeof(path), 0, ".log");
+		for (int i = 0; i < damaged; i++)
+			at += s.kit.v[i].view.size;
+		EXPECT(fakefs_get(&s.kit.fs, path, &bytes, &n));
+		((uint8_t *)(uintptr_t)bytes)[at + 7] =
+			(uint8_t)(bytes[at + 7] + (damaged == 1 ? 1 : -1));
+		EXPECT_EQ(run(&s, next(&s, 0)), SCRUB_READY);
+		kit_check(&s.kit, 50);
+		end(&s);
+	}
+}
+
 TEST(a_copy_that_lacks_records_or_is_of_another_history_is_of_no_use)
 {
 	struct story s;
