@@ -216,7 +216,7 @@ def health_warns_of_few_descriptors_whichever_numbers_are_free():
             return next((f["detail"] for f in found if f["check"] == "connections"), "")
 
         def is_reported():
-            return f"will soon reject connections, {open_files(c)} of" in read_finding()
+            return f"will soon reject connections, {open_files(c) + 1} of" in read_finding()    # with the command's own
         expect_eq(read_finding(), "", "the finding on connections")
         clients = [socket.create_connection(("127.0.0.1", c.brokers[1]["port"])) for _ in range(LIMIT - 20 - open_files(c))]
         wait_for(is_reported, 10, "the warning")

@@ -133,7 +133,7 @@ def a_damaged_segment_is_not_uploaded():
         c.weir("configs", "set", "topics/t", "remote.storage.enable=true")
         wait_log(c, "is damaged or unreadable")
         expect(join_files(c.list_objects(".log")) == first.read_bytes(), "the store is not the intact segment")
-        wait_log(c, "still has corrupt records")    # until then, the scrub may rename the segment
+        wait_log(c, "no replica has an intact copy")
         wait_for(lambda: "has damaged" in c.weir("cluster", "check", check=False).stdout, 30, "health to report the damage")
         c.weir("topics", "trim", "t", "--before", str(int(third.stem)), "--yes")
         c.wait_uploaded("t", 30)
