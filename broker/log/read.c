@@ -116,8 +116,11 @@ static enum err run_read(struct plog *l, struct log_lookup *q)
 		plog_distrust_segment(l, segment);
 		e = ERR_PENDING;
 	}
-	if (!e && q->key[2] != UNVERIFIED && !is_trusted(l, span, segment))
-		e = plog_verify_span(l, segment, q->in.bound, (int32_t)q->key[2], span);
+	if (!e && q->key[2] != UNVERIFIED && !is_trusted(l, span, segment)) {
+		struct known_epochs epochs = { (int32_t)q->key[2], q->data, q->in.find_epoch };
+
+		e = plog_verify_span(l, segment, q->in.bound, &epochs, span);
+	}
 	if (e || l->home.is_snapshot) {
 		file_put(span->file);
 		span->file = NULL;
@@ -148,32 +151,39 @@ static bool accept_read(struct plog *l, struct log_lookup *q, const struct log_l
 }
 
 static enum err read_span(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
-			  unsigned flags, int64_t epoch_max, struct plog_read *out)
+			  unsigned flags, const struct known_epochs *epochs, struct plog_read *out)
 {
 	struct log_lookup q = {
 		.run = run_read,
 		.accept = accept_read,
-		.key = { offset, flags & ~(unsigned)PLOG_READ_MIN_ONE, epoch_max },
+		.key = { offset, flags & ~(unsigned)PLOG_READ_MIN_ONE, UNVERIFIED },
 		.in = { .bound = i64_min(bound, l->end),
 			.max_bytes = max_bytes,
 			.min_one = flags & PLOG_READ_MIN_ONE },
 	};
-	enum err e = plog_look_up(l, &q);
+	enum err e;
 
+	if (epochs) {
+		q.key[2] = epochs->max;
+		q.data = epochs->rows;
+		q.in.find_epoch = epochs->find;
+	}
+	e = plog_look_up(l, &q);
 	*out = e ? (struct plog_read){ .first_offset = offset, .next_offset = offset } : q.out.span;
 	return e;
 }
 
 enum err plog_read_verified(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
-			    unsigned flags, int32_t epoch_max, struct plog_read *out)
+			    unsigned flags, const struct known_epochs *epochs,
+			    struct plog_read *out)
 {
-	return read_span(l, offset, bound, max_bytes, flags, epoch_max, out);
+	return read_span(l, offset, bound, max_bytes, flags, epochs, out);
 }
 
 enum err plog_read_with(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes,
 			unsigned flags, struct plog_read *out)
 {
-	return read_span(l, offset, bound, max_bytes, flags, UNVERIFIED, out);
+	return read_span(l, offset, bound, max_bytes, flags, NULL, out);
 }
 
 enum err plog_read(struct plog *l, int64_t offset, int64_t bound, int64_t max_bytes, bool min_one,

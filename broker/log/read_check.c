@@ -23,7 +23,8 @@ struct verified_runs {
 
 struct verifier {
 	const struct plog *log;
-	int32_t segment, epoch_max;
+	int32_t segment;
+	const struct known_epochs *epochs;
 	int64_t bound;
 	int64_t start, end; /* the positions to verify */
 	struct log_walk walk;
@@ -110,8 +111,10 @@ static bool read_window(void *arg, enum segment_file file, int64_t at, void *to,
 
 static bool is_possible_epoch(void *arg, int64_t offset, int32_t epoch)
 {
-	(void)offset;
-	return epoch >= -1 && epoch <= ((const struct verifier *)arg)->epoch_max;
+	const struct known_epochs *epochs = ((const struct verifier *)arg)->epochs;
+	int32_t known = epochs->find ? epochs->find(epochs->rows, offset) : -1;
+
+	return epoch == -1 || (known >= 0 ? epoch == known : epoch >= 0 && epoch <= epochs->max);
 }
 
 static void ignore_problem(void *arg, enum segment_file file, int64_t at, const char *what)
@@ -168,14 +171,14 @@ static void extend_run(struct verifier *v, struct verified_run *run)
 	mem_free(v->window);
 }
 
-enum err plog_verify_span(struct plog *l, int32_t segment, int64_t bound, int32_t epoch_max,
-			  struct plog_read *span)
+enum err plog_verify_span(struct plog *l, int32_t segment, int64_t bound,
+			  const struct known_epochs *epochs, struct plog_read *span)
 {
 	const struct verified_run *known = find_run(l, segment, span->at);
 	struct verified_run run = { l->v[segment].base, span->at, span->at, span->first_offset };
 	struct verifier v = { .log = l,
 			      .segment = segment,
-			      .epoch_max = epoch_max,
+			      .epochs = epochs,
 			      .bound = bound,
 			      .end = span->at + span->n };
 

@@ -11,10 +11,15 @@ struct read_check {
 	struct verified_runs *runs; /* heap, or NULL */
 };
 
-/* plog_read_with for a client.  A batch with a leader epoch above epoch_max is damaged. */
+struct known_epochs { /* of leaders; a batch with another one is damaged */
+	int32_t max;
+	struct str rows; /* a job gets a copy */
+	int32_t (*find)(struct str rows, int64_t offset); /* -1: unknown.  May be NULL */
+};
+/* plog_read_with for a client. */
 must_check enum err plog_read_verified(struct plog *, int64_t offset, int64_t bound,
-				       int64_t max_bytes, unsigned flags, int32_t epoch_max,
-				       struct plog_read *);
+				       int64_t max_bytes, unsigned flags,
+				       const struct known_epochs *, struct plog_read *);
 /* For bytes that may have come from a disk unnoticed, as when another process reads the files. */
 void plog_distrust_all(struct plog *);
 
@@ -23,7 +28,7 @@ void plog_distrust_all(struct plog *);
 /* Shortens the span to the batches before the first damaged one; ERR_CORRUPT if there are none.
  * ERR_PENDING: on a shard, this needs a job. */
 must_check enum err plog_verify_span(struct plog *, int32_t segment, int64_t bound,
-				     int32_t epoch_max, struct plog_read *);
+				     const struct known_epochs *, struct plog_read *);
 void plog_note_verified(struct plog *, int32_t segment, const struct plog_read *); /* by a job */
 /* The segment's bytes may come from the disk, or it has been replaced. */
 void plog_distrust_segment(struct plog *, int32_t segment);

@@ -118,16 +118,17 @@ def a_search_by_time_skips_no_damaged_batch():
 
 @test
 def a_new_replica_gets_past_damage_in_the_leaders_log():
-    with Cluster() as c:
-        c.create("t", [[1, 2]], min_insync_replicas=2)
-        write(c, "t", 5000)
-        c.weir("local", "down")
-        flip(c.log_dir(1, "t"), 1, VALUE)
-        start(c)
-        lead_with(c, "t", 1, isr=(1, 2))
-        reassign(c)
-        c.wait_isr("t", [1, 2, 3])
-        equal_replicas(c, "t")
+    for place in (VALUE, (15, 1)):    # the latter gives an epoch that the partition has had
+        with Cluster() as c:
+            c.create("t", [[1, 2]], min_insync_replicas=2)
+            write(c, "t", 5000)
+            c.weir("local", "down")
+            flip(c.log_dir(1, "t"), 1, place)
+            start(c)
+            lead_with(c, "t", 1, isr=(1, 2))
+            reassign(c)
+            c.wait_isr("t", [1, 2, 3])
+            equal_replicas(c, "t")
 
 
 @test
@@ -177,7 +178,8 @@ def a_compacted_peer_repairs_a_log_unless_it_has_removed_tombstones():
         c.weir("topics", "compact", "superseded", check=False)
         wait_for(compact_without_tombstone, 30, "the peers to remove the tombstone")
         c.weir("configs", "set", "brokers/3", "log.scrub.bytes.per.second=2097152")
-        wait_for(lambda: c.weir("topics", "compact", "superseded", check=False).returncode == 0, 30, "a repair and a compaction")
+        c.weir("topics", "compact", "superseded", check=False)
+        wait_for(lambda: "damaged" not in c.weir("topics", "compaction", "superseded", check=False).stdout, 30, "a repair and a compaction")
         c.weir("topics", "compact", "expired", check=False)
         wait_for(lambda: "expired-0: no replica has offsets 1 to 1" in check_health(c), 20, "the repair to be refused")
         purge(c, 3, "expired")

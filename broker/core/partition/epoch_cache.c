@@ -78,10 +78,17 @@ struct epoch_entry epoch_cache_end_in_copy(const struct epoch_cache *c, int32_t 
 /* From the end: the asked offset is nearly always in the newest epoch. */
 int32_t epoch_cache_at(const struct epoch_cache *c, int64_t offset)
 {
-	for (int32_t i = c->n - 1; i >= 0; i--)
-		if (c->v[i].start_offset <= offset)
-			return c->v[i].epoch;
-	return EPOCH_NONE;
+	int32_t low = 0, high = c->n;
+
+	while (low < high) {
+		int32_t middle = low + (high - low) / 2;
+
+		if (c->v[middle].start_offset <= offset)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low > 0 ? c->v[low - 1].epoch : EPOCH_NONE;
 }
 
 void epoch_cache_truncate_end(struct epoch_cache *c, int64_t offset)

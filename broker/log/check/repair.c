@@ -182,6 +182,27 @@ static enum err is_overtaken(struct scrub_round *r, int64_t at, const struct bat
 	return ERR_OK;
 }
 
+/* After a gap no predecessor confirms a batch's base offset, so its successor must not deny it. */
+static enum err check_resumption(struct scrub_round *r, int64_t at, struct batch *b, bool *is_good)
+{
+	bool is_wrong = false;
+	struct batch next;
+	const uint8_t *head;
+	enum err e = good_at(r, at, b, is_good);
+
+	if (e || !*is_good)
+		return e;
+	if (!r->is_dense)
+		e = is_overtaken(r, at, b, &is_wrong);
+	else if (r->bytes - at - b->size < BATCH_HEADER_BYTES)
+		is_wrong = at + b->size == r->bytes && batch_last_offset(b) + 1 != r->is.end;
+	else if (!(e = look(r, at + b->size, BATCH_HEADER_BYTES, &head)))
+		is_wrong = batch_view(&next, head, BATCH_HEADER_BYTES) == BATCH_OK &&
+			   next.base_offset != batch_last_offset(b) + 1;
+	*is_good = !is_wrong;
+	return e;
+}
+
 /* The next good batch lies where the header says that this one ends, or anywhere: then every byte
  * is tried. */
 static enum err gap_from(struct scrub_round *r, int64_t at)
@@ -199,11 +220,11 @@ static enum err gap_from(struct scrub_round *r, int64_t at)
 		if (at + b.size == r->bytes)
 			return ERR_OK;
 		r->gap_end = at + b.size;
-		e = good_at(r, r->gap_end, &b, &is_good);
+		e = check_resumption(r, r->gap_end, &b, &is_good);
 	}
 	for (at++; e == ERR_OK && !is_good && r->bytes - at >= BATCH_HEADER_BYTES; at++) {
 		r->gap_end = at;
-		e = good_at(r, at, &b, &is_good);
+		e = check_resumption(r, at, &b, &is_good);
 	}
 	if (is_good)
 		r->is.to = b.base_offset;

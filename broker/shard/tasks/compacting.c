@@ -494,6 +494,14 @@ static void roll_if_due(struct partition *p)
 		begin_roll(p, end_automatic_roll);
 }
 
+void compacting_note_repair(struct partition *p)
+{
+	if (!p->compact || p->compact->err != ERR_CORRUPT)
+		return;
+	p->compact->next_ms = 0;
+	kick(p->shard->broker);
+}
+
 bool compacting_trouble(const struct partition *p, char *why, size_t cap)
 {
 	const struct compact_note *n = p->compact;

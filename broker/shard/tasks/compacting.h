@@ -65,6 +65,7 @@ int64_t compacting_get_spare_bytes(const struct partition *);
 /* When its next round may begin, in ms from now; -1: it is not dirty enough. */
 int64_t compacting_next_ms(struct partition *, const struct compact_extent *);
 struct compact_note *compacting_note(struct partition *);
+void compacting_note_repair(struct partition *); /* a round that met damage is retried now */
 /* Is it one that cannot be compacted?  Then in a few words why. */
 bool compacting_trouble(const struct partition *, char *why, size_t cap);
 

@@ -382,6 +382,8 @@ static void clear_done(struct job *job)
 		return;
 	r->is_busy = false;
 	let_go(r);
+	if (r->is_exchanged && r->n_lost == 0 && !is_over(r))
+		compacting_note_repair(r->p);
 	if (is_over(r) || r->again_ms > 0)
 		end(r, i64_max(r->again_ms, SOON_MS));
 	else if (!r->is_urgent && next_segment(r))

@@ -161,7 +161,8 @@ static void look_at_rot(struct survey *s, int32_t broker, const Weir__BrokerCond
 			arena_printf(
 				mem,
 				"broker %d has damaged records in %d partition%s; %s: check its "
-				"disk, and start any broker that may have an intact replica",
+				"disk, and start any broker that may have an intact replica; in a "
+				"compacted topic, let another replica lead",
 				broker, c->rotten, c->rotten == 1 ? "" : "s",
 				c->rotten_first ? words_shown(mem, c->rotten_first) : "")
 				.at);

@@ -178,7 +178,7 @@ static int64_t read_verified(struct story *s, int64_t max_bytes, int32_t epoch_m
 	size_t got;
 
 	while (!(*e = plog_read_verified(s->kit.l, span.next_offset, INT64_MAX, max_bytes, flags,
-					 epoch_max, &span)) &&
+					 &(struct known_epochs){ .max = epoch_max }, &span)) &&
 	       span.n > 0 && EXPECT(n + span.n <= s->n_replica)) {
 		EXPECT_OK(
 			span.file->ops->read(span.file, bytes + n, (size_t)span.n, span.at, &got));
@@ -236,7 +236,8 @@ static int64_t count_reads(struct story *s, bool verifies)
 	int64_t before = s->kit.fs.reads;
 	struct plog_read span;
 
-	EXPECT_OK(verifies ? plog_read_verified(s->kit.l, 0, INT64_MAX, 1 << 20, 0, 0, &span)
+	EXPECT_OK(verifies ? plog_read_verified(s->kit.l, 0, INT64_MAX, 1 << 20, 0,
+						&(struct known_epochs){ 0 }, &span)
 			   : plog_read_with(s->kit.l, 0, INT64_MAX, 1 << 20, 0, &span));
 	file_put(span.file);
 	return s->kit.fs.reads - before;
@@ -371,6 +372,25 @@ TEST(a_last_batch_that_was_superseded_leaves_a_header_in_its_place)
 }
 
 /* Its checksum says nothing of offsets and epochs. */
+/* The batch after a damaged one may have a wrong offset too, so it cannot just end the gap. */
+TEST(damage_in_two_neighbouring_batches_is_repaired)
+{
+	static const int first_places[] = { 7, 70 }; /* a base offset, a record */
+
+	for (int i = 0; i < 2 * 8 * 8 && !test_failed(); i++) {
+		struct story s;
+		char path[128];
+
+		begin(&s, 10);
+		path_of(path, sizeof(path), 0, ".log");
+		flip(&s, path, s.kit.v[0].view.size + first_places[i % 2], i / 2 % 8);
+		flip(&s, path, s.kit.v[0].view.size + s.kit.v[1].view.size + 7, i / 16);
+		EXPECT_EQ(run(&s, next(&s, 0)), SCRUB_READY);
+		kit_check(&s.kit, 5);
+		end(&s);
+	}
+}
+
 /* Whether the second batch's offset is lowered or the first one's raised, the two overlap. */
 TEST(both_batches_that_overlap_in_a_compacted_log_are_replaced)
 {
