@@ -2,6 +2,7 @@
 """transactions.py - all of a transaction or nothing, whoever dies in the middle."""
 import os
 import random
+import socket
 import subprocess
 import sys
 import threading
@@ -9,6 +10,7 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from fetch_limits import make_batch
 from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, test, wait_for
 from lib.member import Member, coordinator
 from lib.moved import anomalies, positions
@@ -421,6 +423,43 @@ def a_coordinator_that_cannot_prove_its_place_refuses_nobody_for_good():
         call(c, "InitProducerId", 1, at, transactional_id="first", transaction_timeout_ms=60000)
         said = call(c, "DescribeTransactions", 0, at, transactional_ids=["first"])["transaction_states"][0]
         expect_eq(said["producer_epoch"], 0, "the epoch, when the next one could not be written")
+
+
+@test
+def a_batch_behind_a_refused_one_gets_its_own_verification():
+    """The refusal lets the connection go on, while its verification is still ending."""
+    def ask(api, version, **fields):
+        return wait_for(lambda: not (r := coordinator_line.ask(api, version, **fields))["error_code"] and r, 30, api)
+
+    def send(epoch):
+        batch = make_batch(1, 1, (got["producer_id"], epoch), 0)
+        line.send("Produce", 12, transactional_id="w", acks=-1, timeout_ms=30000,
+                  topic_data=[{"name": "t", "partition_data": [{"index": partition, "records": batch}]}])
+
+    def receive():
+        return line.receive("Produce", 12)["responses"][0]["partition_responses"][0]["error_code"]
+
+    with Cluster(brokers=2) as c:
+        found = wait_for(lambda: not (r := call(c, "FindCoordinator", 3, key="w", key_type=1))["error_code"] and r, 30, "a coordinator")
+        other = 3 - found["node_id"]
+        c.create("t", [[other]] * 8)    # some are on the connection's shard
+        with Line(f"127.0.0.1:{found['port']}") as coordinator_line, Line(f"127.0.0.1:{c.brokers[other]['port']}") as line:
+            for partition in range(8):
+                for is_first in (True, False, False):
+                    got = ask("InitProducerId", 1, transactional_id="w", transaction_timeout_ms=60000)
+                    if is_first:    # a producer that the partition does not know would be held anyway
+                        send(got["producer_epoch"])
+                        expect_eq(receive(), 0, "the error of the first batch")
+                line.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
+                send(got["producer_epoch"] - 1)
+                line.send("ApiVersions", 0)    # it overlaps no Produce, so the next one waits
+                send(got["producer_epoch"])
+                line.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 0)
+                expect_eq(receive(), KafkaError.INVALID_PRODUCER_EPOCH, "the error of the earlier epoch's batch")
+                line.receive("ApiVersions", 0)
+                expect_eq(receive(), 0, "the error of the current epoch's batch")
+                state = coordinator_line.ask("DescribeTransactions", 0, transactional_ids=["w"])["transaction_states"][0]
+                expect_eq([t["partitions"] for t in state["topics"]], [[partition]], "the partitions of the transaction")
 
 
 @test

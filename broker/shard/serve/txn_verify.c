@@ -12,7 +12,6 @@ struct gate { /* freed with the answer to its question */
 	struct partition *p; /* NULL: closed */
 	struct list line;    /* struct txn_verify_waiter, in the order in which they came */
 	bool is_stale;       /* the producer's transaction was ended meanwhile */
-	bool is_open;        /* the line passes */
 	int64_t asked_ms;
 	size_t id_n, id_cap;
 	char *id; /* the transactional id */
@@ -27,13 +26,13 @@ static void answered(struct txn_verify_request *, enum kerr);
 static void pass_line(struct gate *, enum kerr);
 static void gone(struct gate *);
 
+/* Also while a line passes: its responses may bring the connection's next request here, whose epoch
+ * and verdict can be other ones. */
 bool txn_verify_holds(const struct partition *p, const struct producer_append *by)
 {
-	const struct gate *g = find(p, by->id);
-
 	if (txn_orphans_block(p, by->id))
 		return true;
-	return p->shard->txn_verifier && !(g ? g->is_open : needs_no_question(p, by));
+	return p->shard->txn_verifier && (find(p, by->id) || !needs_no_question(p, by));
 }
 
 void txn_verify_wait(struct partition *p, int64_t producer_id, struct txn_verify_waiter *w)
@@ -126,7 +125,7 @@ static void answered(struct txn_verify_request *q, enum kerr e)
 	if (g->p)
 		pass_line(g, e);
 	if (g->p && !list_empty(&g->line))
-		ask(g); /* of another epoch */
+		ask(g); /* for another epoch, or after a marker */
 	else
 		gone(g);
 }
@@ -149,12 +148,11 @@ static void pass_line(struct gate *g, enum kerr e)
 	if (is_coordinator_at_fault(g, e))
 		suspects_note_failure(
 			g->p, (struct outage){ OUTAGE_UNVERIFIED, .since_ms = g->asked_ms });
-	g->is_open = true;
-	while ((w = LIST_FIRST(&g->line, struct txn_verify_waiter, node)) && w->epoch == epoch) {
+	while ((w = LIST_FIRST(&g->line, struct txn_verify_waiter, node)) && w->epoch == epoch &&
+	       (e != KERR_NONE || !g->is_stale)) {
 		list_remove(&w->node);
 		w->pass(w, e);
 	}
-	g->is_open = false;
 }
 
 static void gone(struct gate *g)
