@@ -142,15 +142,17 @@ def a_node_that_crashes_fails_the_run():
 
 @test
 def replicas_that_differ_fail_the_run():
-    """The hook changes the leader epoch in the first batch of one replica; no checksum covers that field."""
+    """The hook changes the leader epoch in the first batch of one replica; no checksum covers that field.
+    Scrubbing is off, or a read might repair it."""
     def make_plan(cluster_dir):
         return PLAIN + ("duration=1h\nfaults=edit\nrounds=1\nfault.duration=0s\nhook.edit.undo=true\nhook.edit.inject="
                         f"for n in 1 2; do f={cluster_dir}/broker-$n/data/$WEIR_CHAOS_TOPIC-0/{0:020}.log; "
                         "until [ $(od -An -j16 -N1 -tu1 $f) = 2 ]; do sleep 0.1; done; done; "
                         "printf x | dd of=$f bs=1 seek=15 conv=notrunc\ntargets=leader\nreplication.factor=2\n")
-    with Run(SMALL + "brokers=2\ncontrollers=1\n" + make_plan("run/cluster")) as run:
+    with Run(SMALL + "node.log.scrub.bytes.per.second=0\nbrokers=2\ncontrollers=1\n" + make_plan("run/cluster")) as run:
         expect("differs between" in json.dumps(run.finish(1, "failed")), "the files' difference is not reported")
-    with Cluster(brokers=2, conf=SMALL_NODES) as c, Run(make_plan(c.dir), "-b", c.bootstrap, "--yes") as run:
+    conf = {**SMALL_NODES, "log.scrub.bytes.per.second": 0}
+    with Cluster(brokers=2, conf=conf) as c, Run(make_plan(c.dir), "-b", c.bootstrap, "--yes") as run:
         c.check_files = lambda: None
         expect("differs between brokers" in json.dumps(run.finish(1, "failed")), "the fetched difference is not reported")
 

@@ -58,7 +58,8 @@ def reseal(batch):
 
 @test
 def damage_in_a_copy_is_found_at_its_offset():
-    with mirror.pair() as (source, copy):
+    conf = {"log.scrub.bytes.per.second": 0}    # or the brokers might refuse the damaged batches themselves
+    with mirror.pair(source_conf=conf, copy_conf=conf) as (source, copy):
         source.weir("topics", "create", "t", "-p", "2")
         for first in range(0, 300, 100):
             produce(source, "t", "-p", 0, data=b"".join(b"record-%03d\n" % i for i in range(first, first + 100)))
