@@ -8,7 +8,6 @@
 #include "broker/log/state.h"
 #include "common/wire/segment_check.h"
 
-#define WINDOW_BYTES (64 << 10)
 #define SHARD_BYTES_MAX (256 << 10) /* more is left to a job */
 #define RUNS_MAX 4
 
@@ -28,9 +27,7 @@ struct verifier {
 	int64_t bound;
 	int64_t start, end; /* the positions to verify */
 	struct log_walk walk;
-	uint8_t *window; /* of the file, so that small batches cost no system call each */
-	int64_t window_at, window_n;
-	enum err err;
+	enum err err; /* of the last read */
 };
 
 /* ---- verified runs --------------------------------------------------------------------------- */
@@ -86,27 +83,13 @@ void plog_distrust_all(struct plog *l)
 
 /* ---- the check ------------------------------------------------------------------------------- */
 
-/* The header after the last batch is read too. */
-static int64_t get_read_end(const struct verifier *v)
-{
-	return i64_min(v->end + BATCH_HEADER_BYTES, v->log->v[v->segment].bytes);
-}
-
-static bool read_window(void *arg, enum segment_file file, int64_t at, void *to, size_t n)
+static bool read_bytes(void *arg, enum segment_file file, int64_t at, void *to, size_t n)
 {
 	struct verifier *v = arg;
 
 	(void)file;
-	at += v->start;
-	if (at < v->window_at || at + (int64_t)n > v->window_at + v->window_n) {
-		v->window_at = at;
-		v->window_n = i64_min(WINDOW_BYTES, get_read_end(v) - at);
-		ASSERT((int64_t)n <= v->window_n);
-		if ((v->err = log_walk_read(&v->walk, v->window, (size_t)v->window_n, at)))
-			return false;
-	}
-	memcpy(to, v->window + (at - v->window_at), n);
-	return true;
+	v->err = log_walk_read(&v->walk, to, n, v->start + at);
+	return !v->err;
 }
 
 static bool is_possible_epoch(void *arg, int64_t offset, int32_t epoch)
@@ -126,14 +109,15 @@ static void ignore_problem(void *arg, enum segment_file file, int64_t at, const 
 static bool is_followed(struct verifier *v, const struct verified_run *run)
 {
 	int64_t next_base = plog_segment_end(v->log, v->segment);
+	int64_t size = v->log->v[v->segment].bytes;
 	uint8_t header[BATCH_HEADER_BYTES];
 	struct batch next;
 
 	if (run->to == v->end && run->next_offset == v->bound)
 		return true; /* the next batch may be known to be damaged */
-	if (run->to < v->log->v[v->segment].bytes) {
-		if (v->err || get_read_end(v) - run->to < BATCH_HEADER_BYTES ||
-		    !read_window(v, SEGMENT_LOG, run->to - v->start, header, sizeof(header)) ||
+	if (run->to < size) {
+		if (v->err || size - run->to < BATCH_HEADER_BYTES ||
+		    !read_bytes(v, SEGMENT_LOG, run->to - v->start, header, sizeof(header)) ||
 		    batch_view(&next, header, sizeof(header)) != BATCH_OK)
 			return true;
 		next_base = next.base_offset;
@@ -150,13 +134,12 @@ static void extend_run(struct verifier *v, struct verified_run *run)
 					 .size = { v->end - v->start, -1, -1 },
 					 .is_dense = !plog_has_holes(v->log),
 					 .is_of_epoch = is_possible_epoch,
-					 .read = read_window,
+					 .read = read_bytes,
 					 .problem = ignore_problem };
 	struct verified_run before_last = *run;
 	struct segment_facts facts;
 	struct segment_check check;
 
-	v->window = mem_grow(NULL, (size_t)i64_min(WINDOW_BYTES, get_read_end(v) - v->start));
 	segment_check_begin(&check, &source, &facts);
 	for (bool has_more = true; has_more;) {
 		has_more = segment_check_some(&check, 1);
@@ -166,9 +149,9 @@ static void extend_run(struct verifier *v, struct verified_run *run)
 		run->to = v->start + facts.valid_bytes;
 		run->next_offset = facts.next_offset;
 	}
+	segment_check_fini(&check);
 	if (!is_followed(v, run))
 		*run = before_last;
-	mem_free(v->window);
 }
 
 enum err plog_verify_span(struct plog *l, int32_t segment, int64_t bound,

@@ -7,12 +7,14 @@
  *   .index      i32 offset - base, i32 position            8 bytes, big-endian
  *   .timeindex  i64 timestamp ms, i32 offset - base        12 bytes
  *
- * Memory is one chunk, whatever the size of a batch. */
+ * Memory is one window for each file, whatever the size of a batch. */
 #include "common/wire/segment_check.h"
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
 
-#define CHUNK_BYTES 16384
+#define LOG_WINDOW_BYTES (64 << 10)
+#define INDEX_WINDOW_BYTES 4096
+#define CHUNK_BYTES 16384 /* of a search for a batch */
 #define MAGIC_AT 16
 #define CRC_FROM 21
 #define OFFSET_ENTRY 8
@@ -21,7 +23,7 @@
 static void problem(struct segment_check *, enum segment_file, int64_t at, const char *what);
 static bool next_batch(struct segment_check *, struct batch *);
 static void check_end(struct segment_check *);
-static bool crc_holds(const struct segment_source *, int64_t at, const struct batch *);
+static const char *check_crc(struct segment_check *, int64_t at, const struct batch *);
 static void walk_begin(struct segment_check *, struct segment_walk *, enum segment_file);
 static void walk_next(struct segment_check *, struct segment_walk *);
 static void match_offset(struct segment_check *, const struct batch *, int64_t at);
@@ -34,6 +36,7 @@ void segment_check(const struct segment_source *from, struct segment_facts *fact
 	segment_check_begin(&c, from, facts);
 	while (segment_check_some(&c, INT64_MAX))
 		;
+	segment_check_fini(&c);
 }
 
 void segment_check_begin(struct segment_check *c, const struct segment_source *from,
@@ -43,6 +46,39 @@ void segment_check_begin(struct segment_check *c, const struct segment_source *f
 	*facts = (struct segment_facts){ .next_offset = from->base_offset, .max_timestamp_ms = -1 };
 	walk_begin(c, &c->offsets, SEGMENT_INDEX);
 	walk_begin(c, &c->times, SEGMENT_TIMEINDEX);
+}
+
+void segment_check_fini(struct segment_check *c)
+{
+	for (int i = 0; i < SEGMENT_FILES; i++) {
+		mem_free(c->windows[i].bytes);
+		c->windows[i] = (struct segment_window){ 0 };
+	}
+}
+
+/* The n bytes at `at`, valid until the next call; NULL if they cannot be read.  After a failed read
+ * ahead it reads no more than requested, so that a bad sector counts only against its own batch. */
+static const uint8_t *view_bytes(struct segment_check *c, enum segment_file file, int64_t at,
+				 int64_t n)
+{
+	const struct segment_source *from = c->from;
+	struct segment_window *w = &c->windows[file];
+	int64_t capacity = file == SEGMENT_LOG ? LOG_WINDOW_BYTES : INDEX_WINDOW_BYTES;
+
+	ASSERT(n > 0 && n <= capacity && at + n <= from->size[file]);
+	if (at >= w->at && at + n <= w->at + w->n)
+		return w->bytes + (at - w->at);
+	if (!w->bytes)
+		w->bytes = mem_grow(NULL, (size_t)i64_min(capacity, from->size[file]));
+	w->at = at;
+	w->n = i64_min(capacity, from->size[file] - at);
+	if (at >= w->exact_to && w->n > n) {
+		if (from->read(from->arg, file, at, w->bytes, (size_t)w->n))
+			return w->bytes;
+		w->exact_to = at + w->n;
+	}
+	w->n = from->read(from->arg, file, at, w->bytes, (size_t)n) ? n : 0;
+	return w->n > 0 ? w->bytes : NULL;
 }
 
 bool segment_check_some(struct segment_check *c, int64_t bytes)
@@ -88,14 +124,14 @@ static void check_end(struct segment_check *c)
 static bool next_batch(struct segment_check *c, struct batch *b)
 {
 	int64_t at = c->facts->valid_bytes, left = c->from->size[SEGMENT_LOG] - at;
-	uint8_t head[BATCH_HEADER_BYTES];
+	const uint8_t *head;
 	const char *what = NULL;
 
 	if (left < BATCH_HEADER_BYTES)
 		what = "less than a batch header is left";
-	else if (!c->from->read(c->from->arg, SEGMENT_LOG, at, head, sizeof(head)))
+	else if (!(head = view_bytes(c, SEGMENT_LOG, at, BATCH_HEADER_BYTES)))
 		what = "cannot be read";
-	else if (batch_view(b, head, sizeof(head)) != BATCH_OK)
+	else if (batch_view(b, head, BATCH_HEADER_BYTES) != BATCH_OK)
 		what = "no batch header of version 2";
 	else if (b->size > left)
 		what = "the batch is longer than the file";
@@ -108,51 +144,53 @@ static bool next_batch(struct segment_check *c, struct batch *b)
 		what = "its leader epoch is not the one recorded for that offset";
 	else if (batch_last_offset(b) - c->from->base_offset > INT32_MAX)
 		what = "the offset is too far from the segment's base";
-	else if (!crc_holds(c->from, at, b))
-		what = "the CRC does not match";
+	else
+		what = check_crc(c, at, b);
 	if (what)
 		problem(c, SEGMENT_LOG, at, what);
 	return !what;
 }
 
-/* Batches can be larger than any buffer we would take for a check, so the CRC is extended by
- * chunks. */
-static bool crc_holds(const struct segment_source *from, int64_t at, const struct batch *b)
+/* The problem, or NULL.  A batch can be larger than the window, so the CRC is extended in parts. */
+static const char *check_crc(struct segment_check *c, int64_t at, const struct batch *b)
 {
-	int64_t end = at + b->size;
-	uint8_t chunk[CHUNK_BYTES];
+	const struct segment_window *w = &c->windows[SEGMENT_LOG];
+	int64_t end = at + b->size, n;
 	uint32_t crc = 0;
 
-	for (at += CRC_FROM; at < end; at += CHUNK_BYTES) {
-		size_t n = (size_t)i64_min(CHUNK_BYTES, end - at);
+	for (at += CRC_FROM; at < end; at += n) {
+		bool is_loaded = at >= w->at && at < w->at + w->n;
+		const uint8_t *bytes;
 
-		if (!from->read(from->arg, SEGMENT_LOG, at, chunk, n))
-			return false;
-		crc = crc32c(crc, chunk, n);
+		n = i64_min(end - at, is_loaded ? w->at + w->n - at : LOG_WINDOW_BYTES);
+		if (!(bytes = view_bytes(c, SEGMENT_LOG, at, n)))
+			return "cannot be read";
+		crc = crc32c(crc, bytes, (size_t)n);
 	}
-	return crc == b->crc;
+	return crc == b->crc ? NULL : "the CRC does not match";
 }
 
 /* Chunks overlap, so that each header lies whole in one of them. */
 bool segment_may_hide_batch(const struct segment_source *from, int64_t at, int64_t next_offset)
 {
+	struct segment_check c = { .from = from };
 	int64_t size = from->size[SEGMENT_LOG];
 	uint8_t chunk[CHUNK_BYTES];
+	bool may_hide = false;
 	struct batch b;
 
-	for (at++; size - at >= BATCH_HEADER_BYTES;) {
+	for (at++; !may_hide && size - at >= BATCH_HEADER_BYTES;) {
 		size_t n = (size_t)i64_min(CHUNK_BYTES, size - at);
 
-		if (!from->read(from->arg, SEGMENT_LOG, at, chunk, n))
-			return true;
-		for (size_t i = 0; i + BATCH_HEADER_BYTES <= n; i++, at++)
-			if (chunk[i + MAGIC_AT] == 2 &&
-			    batch_view(&b, chunk + i, BATCH_HEADER_BYTES) == BATCH_OK &&
-			    b.size <= size - at && b.base_offset >= next_offset &&
-			    crc_holds(from, at, &b))
-				return true;
+		may_hide = !from->read(from->arg, SEGMENT_LOG, at, chunk, n);
+		for (size_t i = 0; !may_hide && i + BATCH_HEADER_BYTES <= n; i++, at++)
+			may_hide = chunk[i + MAGIC_AT] == 2 &&
+				   batch_view(&b, chunk + i, BATCH_HEADER_BYTES) == BATCH_OK &&
+				   b.size <= size - at && b.base_offset >= next_offset &&
+				   !check_crc(&c, at, &b);
 	}
-	return false;
+	segment_check_fini(&c);
+	return may_hide;
 }
 
 /* Entries are sparse (index.interval.bytes), so most batches have none. */
@@ -206,12 +244,12 @@ static void walk_next(struct segment_check *c, struct segment_walk *w)
 {
 	int64_t each = w->file == SEGMENT_INDEX ? OFFSET_ENTRY : TIME_ENTRY;
 	int64_t offset = w->offset, value = w->value, at = w->at + each;
-	uint8_t raw[TIME_ENTRY];
+	const uint8_t *raw;
 
 	w->at = -1;
 	if (at + each > c->from->size[w->file])
 		return;
-	if (!c->from->read(c->from->arg, w->file, at, raw, (size_t)each)) {
+	if (!(raw = view_bytes(c, w->file, at, each))) {
 		problem(c, w->file, at, "cannot be read");
 		return;
 	}

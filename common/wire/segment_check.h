@@ -43,15 +43,22 @@ struct segment_walk { /* the entry in hand of one index */
 	int64_t at; /* where it lies; -1: none is left */
 	int64_t offset, value;
 };
+struct segment_window { /* of a file, so that a small batch or an entry costs no read of its own */
+	uint8_t *bytes; /* heap, or NULL */
+	int64_t at, n;
+	int64_t exact_to; /* a read up to here has failed */
+};
 struct segment_check {
 	const struct segment_source *from;
 	struct segment_facts *facts;
 	struct segment_walk offsets, times;
+	struct segment_window windows[SEGMENT_FILES];
 };
 void segment_check_begin(struct segment_check *, const struct segment_source *,
 			 struct segment_facts *);
 /* About so many bytes of the .log; false: that was all. */
 must_check bool segment_check_some(struct segment_check *, int64_t bytes);
+void segment_check_fini(struct segment_check *); /* at any point; also if zeroed, or again */
 
 /* Whether a valid batch from next_offset on begins anywhere after the invalid one at `at`, or the
  * bytes cannot be read.  A damaged length or a zeroed block otherwise looks like a torn tail. */

@@ -91,6 +91,7 @@ void scrub_free(struct scrub *s)
 
 void scrub_close_files(struct scrub_round *r)
 {
+	segment_check_fini(&r->check);
 	for (int i = 0; i < SEGMENT_FILES; i++) {
 		file_put(r->file[i]);
 		r->file[i] = NULL;

@@ -10,8 +10,14 @@ static enum err parse(struct str rest, struct epoch_row **v, int32_t *n);
 
 int32_t epoch_rows_at(const struct epoch_row *v, int32_t n, int64_t offset, int32_t otherwise)
 {
-	while (n > 0 && v[n - 1].start_offset > offset)
-		n--;
+	for (int32_t low = 0; low < n;) {
+		int32_t middle = low + (n - low) / 2;
+
+		if (v[middle].start_offset <= offset)
+			low = middle + 1;
+		else
+			n = middle;
+	}
 	return n == 0 ? otherwise : v[n - 1].epoch;
 }
 

@@ -3,6 +3,7 @@
 #include "broker/log/log.h"
 #include "broker/log/check/scrub.h"
 #include "broker/log/read_check.h"
+#include "common/wire/segment_check.h"
 #include "tests/lib/test.h"
 #include "tests/unit/log/logkit.h"
 
@@ -449,6 +450,39 @@ TEST(a_sector_that_cannot_be_read_is_mended_too)
 	EXPECT_EQ(run(&s, next(&s, 0)), SCRUB_READY);
 	EXPECT_EQ(run(&s, next(&s, 0)), SCRUB_SOUND);
 	kit_check(&s.kit, 50);
+	end(&s);
+}
+
+TEST(a_sector_that_cannot_be_read_counts_only_against_its_batch)
+{
+	const struct kit_batch *bad;
+	struct scrub *scrub;
+	struct story s;
+	char path[128];
+	int64_t at = 0;
+
+	begin_with(&s, 8, 40000);
+	for (bad = s.kit.v; at + bad->view.size <= 17000; bad++)
+		at += bad->view.size;
+	path_of(path, sizeof(path), 0, ".log");
+	fakefs_spoil(&s.kit.fs, path, 17000);
+	scrub = next(&s, 0);
+	scrub_work(scrub, INT64_MAX);
+	EXPECT_EQ(scrub->state, SCRUB_ROTTEN);
+	EXPECT_EQ(scrub->from, bad->view.base_offset);
+	scrub_free(scrub);
+	end(&s);
+}
+
+TEST(small_batches_and_index_entries_cost_no_read_each)
+{
+	struct story s;
+	int64_t before;
+
+	begin_with(&s, 8, 40000);
+	before = s.kit.fs.reads;
+	EXPECT_EQ(run(&s, next(&s, 0)), SCRUB_SOUND);
+	EXPECT(s.kit.fs.reads - before <= 2 * SEGMENT_FILES);
 	end(&s);
 }
 
