@@ -13,6 +13,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 from lib.clients import producer, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.disk import with_small_disk
 from lib.history import equal_replicas
 from lib.share_consumer import ShareConsumer, configure_group
 from logdirs import two_dirs
@@ -257,7 +258,45 @@ def an_only_replica_serves_the_records_around_its_damage():
         expect(read_until_error(3) == (wanted[3:], KafkaError._PARTITION_EOF), "no records after the damage")
         consumer.close()
         wait_for(lambda: "no replica has offsets 2 to 2" in check_health(c), 20, "health to name them")
+        expect("data at risk: yes" in check_health(c), "health does not count lost records as a risk")
         purge(c, 1, "t")
+
+
+@test
+def the_scrub_rate_does_not_limit_a_repair():
+    with Cluster(conf={"log.scrub.bytes.per.second": 1}) as c:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=3)
+        wanted = write(c, "t", 400000)
+        c.weir("local", "down")
+        flip(c.log_dir(1, "t"), 6, VALUE)
+        start(c)
+        lead_with(c, "t", 1)
+        expect(values(c, "t") == wanted, "the records differ")
+
+
+@test
+def a_repair_waits_for_space_instead_of_filling_the_disk():
+    def story(c, disk):
+        c.create("t", [[1, 2, 3]], min_insync_replicas=3)
+        wanted = write(c, "t", 500000)
+        c.weir("local", "down")
+        flip(c.log_dir(1, "t"), 1, VALUE)
+        disk.fill(leave=6 << 20)    # the segment fits, but not above the reserve
+        start(c)
+        lead_with(c, "t", 1)
+        with contextlib.closing(Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g"})) as consumer:
+            consumer.assign([TopicPartition("t", 0, 1)])
+            wait_for(lambda: "t-0: no space to repair offsets 1 to 1" in check_health(c), 20, "health to name the cause")
+        expect("data at risk: yes" in check_health(c), "health does not count the damage as a risk")
+        wanted += write(c, "t", 100, 1)
+        c.weir("leaders", "elect", "t-0", "--to", "2")
+        expect(values(c, "t") == wanted, "the other replica's records differ")
+        disk.free()
+        equal_replicas(c, "t")
+        wait_for(lambda: "data at risk: no" in check_health(c), 20, "health to recover")
+        expect_eq(c.log_text(1).count("no space to repair"), 1, "attempts without space")
+
+    with_small_disk(1, 48, story, conf={"log.dir.free.bytes.min": 4 << 20, "offsets.topic.num.partitions": 1})
 
 
 if __name__ == "__main__":

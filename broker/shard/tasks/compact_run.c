@@ -195,16 +195,9 @@ static void submit(struct compact_run *r, void (*work)(struct job *), void (*don
 	partition_submit(r->p, &r->job);
 }
 
-static int64_t rate_of(const struct shard *s)
-{
-	double rate = s->dynamic.cleaner_rate;
-
-	return rate <= 0 || rate >= 1e18 ? THROTTLE_NONE : i64_max((int64_t)rate, 1);
-}
-
 static void begin_slice(struct compact_run *r)
 {
-	r->slice_bytes = throttle_piece(rate_of(r->p->shard), SLICE_BYTES);
+	r->slice_bytes = throttle_piece(compacting_get_rate(r->p->shard), SLICE_BYTES);
 	submit(r, slice_work, slice_done);
 }
 
@@ -238,7 +231,7 @@ static void slice_done(struct job *job)
 
 	r->p->compact->counts = *c;
 	r->p->reconcile.expired_to = i64_max(r->p->reconcile.expired_to, r->round->expired_to);
-	throttle_take(t, rate_of(s), now_us, bytes - r->counted_bytes);
+	throttle_take(t, compacting_get_rate(s), now_us, bytes - r->counted_bytes);
 	r->counted_bytes = bytes;
 	if (is_over(r) || r->round->state == COMPACTION_OVER ||
 	    r->round->state == COMPACTION_FAILED)
@@ -253,8 +246,8 @@ static void go_on(void *run)
 {
 	struct compact_run *r = run;
 	struct shard *s = r->p->shard;
-	int64_t wait_us =
-		throttle_wait_us(&s->broker->cleaner_throttle, rate_of(s), env_mono_us(s->env));
+	int64_t wait_us = throttle_wait_us(&s->broker->cleaner_throttle, compacting_get_rate(s),
+					   env_mono_us(s->env));
 
 	if (is_over(r))
 		end(r);

@@ -396,13 +396,30 @@ int64_t compacting_get_spare_bytes(const struct partition *p)
 	return i64_max(free_bytes, 0) / 2;
 }
 
-bool compacting_has_room(const struct partition *p, const struct compact_extent *extent)
+static bool fits_above_reserve(const struct partition *p, int64_t bytes)
 {
 	const struct dir *d = &p->shard->broker->dirs->v[p->dir];
-	int64_t most = i64_min(extent->clean_bytes + extent->dirty_bytes, p->conf.segment_bytes);
 
 	return atomic_load(&d->total_bytes) <= 0 ||
-	       atomic_load(&d->free_bytes) - most > atomic_load(&p->shard->broker->free_bytes_min);
+	       atomic_load(&d->free_bytes) - bytes > atomic_load(&p->shard->broker->free_bytes_min);
+}
+
+bool compacting_has_room(const struct partition *p, const struct compact_extent *extent)
+{
+	return fits_above_reserve(
+		p, i64_min(extent->clean_bytes + extent->dirty_bytes, p->conf.segment_bytes));
+}
+
+bool compacting_can_write_segment(const struct partition *p, int64_t bytes)
+{
+	return fits_above_reserve(p, bytes) || bytes <= compacting_get_spare_bytes(p);
+}
+
+int64_t compacting_get_rate(const struct shard *s)
+{
+	double rate = s->dynamic.cleaner_rate;
+
+	return rate <= 0 || rate >= 1e18 ? THROTTLE_NONE : i64_max((int64_t)rate, 1);
 }
 
 int64_t compacting_next_ms(struct partition *p, const struct compact_extent *extent)

@@ -62,6 +62,8 @@ enum compact_need compacting_find_need(struct partition *, struct compact_extent
  * of the reserve on a full disk. */
 bool compacting_has_room(const struct partition *, const struct compact_extent *);
 int64_t compacting_get_spare_bytes(const struct partition *);
+bool compacting_can_write_segment(const struct partition *, int64_t bytes); /* by the same rule */
+int64_t compacting_get_rate(const struct shard *); /* bytes per second, or THROTTLE_NONE */
 /* When its next round may begin, in ms from now; -1: it is not dirty enough. */
 int64_t compacting_next_ms(struct partition *, const struct compact_extent *);
 struct compact_note *compacting_note(struct partition *);

@@ -18,8 +18,8 @@ void disk_forecast_free(struct disk_forecast *);
 void disk_forecast_start(struct disk_forecast *);
 void disk_forecast_stop(struct disk_forecast *);
 
-/* On shard 0: how many partitions have records that no replica has whole (scrubbing.h), one of them
- * in words, and how many segments were mended since the start. */
+/* On shard 0: how many partitions have damage that cannot be repaired now (scrubbing.h), one of
+ * them in words, and how many segments were mended since the start. */
 int32_t disk_forecast_corrupt(const struct disk_forecast *, char *first, size_t cap,
 			      int64_t *n_mended);
 

@@ -23,11 +23,12 @@
 #include "common/base/log.h"
 
 #define SLICE_BYTES (1 << 20)
-#define AGAIN_MS 600000 /* what nobody has, or no room */
-#define RETRY_MS 2000   /* the former at first: a replica may be restarting, or under repair */
-#define SOON_MS 1000    /* something else has the log now */
-#define WAIT_MS 1000    /* at most: the partition may be wanted otherwise meanwhile */
-#define COMPACT_MS 100  /* until compaction has let go of the log */
+#define URGENT_FACTOR 16 /* of the scrub rate */
+#define AGAIN_MS 600000  /* what nobody has, or no room */
+#define RETRY_MS 2000    /* the former at first: a replica may be restarting, or under repair */
+#define SOON_MS 1000     /* something else has the log now */
+#define WAIT_MS 1000     /* at most: the partition may be wanted otherwise meanwhile */
+#define COMPACT_MS 100   /* until compaction has let go of the log */
 
 struct scrub_run {
 	struct job job;
@@ -116,12 +117,6 @@ static void submit(struct scrub_run *r, void (*work)(struct job *))
 	partition_submit(r->p, &r->job);
 }
 
-/* The option may have been switched off meanwhile. */
-static int64_t rate_of(const struct scrub_run *r)
-{
-	return i64_max(r->p->shard->dynamic.scrub_rate, 1);
-}
-
 static void slice_work(struct job *job)
 {
 	struct scrub_run *r = CONTAINER_OF(job, struct scrub_run, job);
@@ -133,6 +128,20 @@ static void slice_work(struct job *job)
 static bool is_urgent(const struct scrub_run *r)
 {
 	return r->is_urgent || scrubbing_mends(r->p);
+}
+
+/* Consumers wait for a repair, so it is as fast as a compaction.  One that has failed before may
+ * fail for days, and must not keep the disk busy. */
+static int64_t get_rate(const struct scrub_run *r)
+{
+	const struct shard *s = r->p->shard;
+	const struct scrub_note *n = r->p->scrubbed.note;
+	int64_t rate = i64_max(s->dynamic.scrub_rate, 1); /* it may have been switched off */
+
+	if (!is_urgent(r))
+		return rate;
+	rate = i64_min(rate, THROTTLE_NONE / URGENT_FACTOR) * URGENT_FACTOR;
+	return n && n->retry_ms > 0 ? rate : i64_max(rate, compacting_get_rate(s));
 }
 
 static bool is_overtaken(const struct scrub_run *r)
@@ -182,8 +191,8 @@ static void slice_done(struct job *job)
 	if (defer_done(r))
 		return;
 	r->is_busy = false;
-	throttle_take(&s->broker->scrub_throttle, rate_of(r), env_mono_us(s->env),
-		      (bytes - r->counted_bytes) / (is_urgent(r) ? SCRUB_URGENT : 1));
+	throttle_take(&s->broker->scrub_throttle, get_rate(r), env_mono_us(s->env),
+		      bytes - r->counted_bytes);
 	r->counted_bytes = bytes;
 	if (is_over(r) || is_outdated(r)) {
 		end(r, SOON_MS);
@@ -206,9 +215,9 @@ static void go_on(void *run)
 	struct partition *p = r->p;
 	struct shard *s = p->shard;
 	int64_t wait_us =
-		throttle_wait_us(&s->broker->scrub_throttle, rate_of(r), env_mono_us(s->env));
+		throttle_wait_us(&s->broker->scrub_throttle, get_rate(r), env_mono_us(s->env));
 
-	r->slice_bytes = throttle_piece(rate_of(r), SLICE_BYTES);
+	r->slice_bytes = throttle_piece(get_rate(r), SLICE_BYTES);
 	if (is_over(r) || is_overtaken(r))
 		end(r, SOON_MS);
 	else if (scrubbing_mends(p) && p->compact && p->compact->run)
@@ -224,8 +233,8 @@ static void go_on(void *run)
 /* Readers are told to come again; of what is known to be lost they know. */
 static void note_place(struct scrub_run *r)
 {
-	struct scrub_place place = { r->s->from, r->s->to, false,
-				     env_mono_ms(r->p->shard->env) + SOON_MS };
+	struct scrub_place place = { r->s->from, r->s->to,
+				     .again_ms = env_mono_ms(r->p->shard->env) + SOON_MS };
 
 	if (!scrubbing_is_lost(r->p, place.from, place.to))
 		scrubbing_note(r->p, place.from, place.to, &place, place.from < place.to);
@@ -249,6 +258,11 @@ static void found_rotten(struct scrub_run *r)
 	note_place(r);
 	if (!p->scrubbed.note)
 		p->scrubbed.note = mem_alloc(sizeof(*p->scrubbed.note));
+	if (!compacting_can_write_segment(p, scrub_exchange(r->s)->old_bytes)) {
+		r->s->err = ERR_NOSPACE;
+		segment_over(r, false);
+		return;
+	}
 	p->scrubbed.note->is_mending = true;
 	compact_run_stop(p);
 	go_on(r);
@@ -392,6 +406,28 @@ static void clear_done(struct job *job)
 		end(r, 0);
 }
 
+static int64_t double_retry_ms(struct scrub_note *n)
+{
+	return n->retry_ms = i64_min(i64_max(2 * n->retry_ms, RETRY_MS), AGAIN_MS);
+}
+
+/* A write may fail although there are enough free bytes, as under a quota. */
+static void wait_for_space(struct scrub_run *r)
+{
+	struct partition *p = r->p;
+	int64_t bytes = scrub_exchange(r->s)->old_bytes;
+	bool seems_to_fit = compacting_can_write_segment(p, bytes);
+	struct scrub_place state = { .lacks_space = true,
+				     .awaited_bytes = seems_to_fit ? 0 : bytes,
+				     .again_ms = env_mono_ms(p->shard->env) };
+
+	log_error("scrub", "no space to repair a corrupt segment", F_Z("partition", p->dir_name),
+		  F_I64("segment", r->s->base), F_I64("bytes", bytes));
+	state.again_ms +=
+		seems_to_fit && p->scrubbed.note ? double_retry_ms(p->scrubbed.note) : AGAIN_MS;
+	scrubbing_postpone(p, r->s->base, r->s->end, &state);
+}
+
 /* One that was changed meanwhile, or has no room to be written anew, has its turn again. */
 static void put_off(struct scrub_run *r)
 {
@@ -401,10 +437,14 @@ static void put_off(struct scrub_run *r)
 		log_error("scrub", "a closed segment cannot be repaired",
 			  F_Z("partition", r->p->dir_name), F_I64("segment", r->s->base),
 			  F_Z("why", err_text(e)));
-		scrubbing_lose(r->p, r->s->base, r->s->end,
-			       env_mono_ms(r->p->shard->env) + AGAIN_MS);
+		scrubbing_postpone(r->p, r->s->base, r->s->end,
+				   &(struct scrub_place){
+					   .is_lost = true,
+					   .again_ms = env_mono_ms(r->p->shard->env) + AGAIN_MS });
 		return;
 	}
+	if (e == ERR_NOSPACE)
+		wait_for_space(r);
 	r->again_ms = e == ERR_NOSPACE ? AGAIN_MS : SOON_MS;
 }
 
@@ -413,7 +453,7 @@ static void note_result(struct scrub_run *r)
 	struct scrub_note *n = r->p->scrubbed.note;
 
 	if (r->n_lost > 0)
-		n->retry_ms = i64_min(i64_max(2 * n->retry_ms, RETRY_MS), AGAIN_MS);
+		double_retry_ms(n);
 	for (int i = 0; i < r->n_lost; i++)
 		r->lost[i].again_ms = env_mono_ms(r->p->shard->env) + n->retry_ms;
 	scrubbing_note(r->p, r->s->base, r->s->end, r->lost, r->n_lost);

@@ -7,6 +7,7 @@
 #include "broker/shard/partition/log_roll.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/tasks/compacting.h"
 #include "broker/log/loan.h"
 #include "broker/log/read_check.h"
 #include "common/base/log.h"
@@ -65,7 +66,9 @@ static void look_again(struct partition *p, int64_t now_ms)
 			scrubbing_note(p, v->from, v->to, NULL, 0);
 			return;
 		}
-		if (v->again_ms <= now_ms) {
+		if (v->again_ms <= now_ms ||
+		    (v->awaited_bytes > 0 && compacting_can_write_segment(p, v->awaited_bytes))) {
+			v->awaited_bytes = 0;
 			v->again_ms = now_ms + AGAIN_MS;
 			look_at_once(p, v->from);
 			return;
@@ -244,12 +247,21 @@ bool scrubbing_trouble(const struct partition *p, char *why, size_t cap)
 {
 	const struct scrub_note *n = p->scrubbed.note;
 
-	for (int i = 0; n && i < n->n; i++)
-		if (n->v[i].is_lost && n->v[i].to > p->replica.log_start) {
-			snprintf(why, cap, "%s: no replica has offsets %" PRId64 " to %" PRId64,
-				 p->dir_name, n->v[i].from, n->v[i].to - 1);
+	for (int i = 0; n && i < n->n; i++) {
+		const struct scrub_place *v = &n->v[i];
+		const char *cause = v->is_lost ? "no replica has" : "no space to repair";
+		const char *advice =
+			v->is_lost ? "start any broker that may have an intact replica; in a "
+				     "compacted topic, let another replica lead"
+				   : "free as much space as their segment takes, and let another "
+				     "replica lead until then";
+
+		if ((v->is_lost || v->lacks_space) && v->to > p->replica.log_start) {
+			snprintf(why, cap, "%s: %s offsets %" PRId64 " to %" PRId64 ": %s",
+				 p->dir_name, cause, v->from, v->to - 1, advice);
 			return true;
 		}
+	}
 	return false;
 }
 
@@ -263,14 +275,17 @@ bool scrubbing_is_lost(const struct partition *p, int64_t from, int64_t to)
 	return false;
 }
 
-void scrubbing_lose(struct partition *p, int64_t from, int64_t to, int64_t again_ms)
+void scrubbing_postpone(struct partition *p, int64_t from, int64_t to,
+			const struct scrub_place *state)
 {
 	struct scrub_note *n = p->scrubbed.note;
 
 	for (int i = 0; n && i < n->n; i++)
 		if (n->v[i].from >= from && n->v[i].to <= to) {
-			n->v[i].is_lost = true;
-			n->v[i].again_ms = again_ms;
+			n->v[i].is_lost |= state->is_lost;
+			n->v[i].lacks_space = state->lacks_space;
+			n->v[i].again_ms = state->again_ms;
+			n->v[i].awaited_bytes = state->awaited_bytes;
 		}
 }
 

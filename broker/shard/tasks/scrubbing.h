@@ -3,9 +3,9 @@
  *
  * Each shard reads one partition of each log directory at a time, so a hung disk holds up no other.
  * Each log is read about once in log.scrub.interval.ms, and all of them together at no more
- * than log.scrub.bytes.per.second; SCRUB_URGENT times as many where
- * something is damaged.  A read that meets a damaged batch has its segment checked at once.  Until
- * the repair, reads there get a retriable error, or CORRUPT_MESSAGE if no replica has it. */
+ * than log.scrub.bytes.per.second; repairs are faster.  A read that meets a damaged batch has its
+ * segment checked at once.  Until the repair, reads there get a retriable error, or CORRUPT_MESSAGE
+ * if no replica has it. */
 #pragma once
 #include "common/base/list.h"
 #include "common/env/env.h"
@@ -15,18 +15,19 @@ struct partition;
 struct plog_read;
 struct shard;
 
-#define SCRUB_URGENT 16
 #define SCRUB_PLACES_MAX 8
 struct scrub_place {
 	int64_t from, to;
 	bool is_lost;     /* no replica has it */
+	bool lacks_space; /* for the new segment */
 	int64_t again_ms; /* monotonic: when it is looked at again */
+	int64_t awaited_bytes; /* or as soon as a segment of this size fits; 0: no sooner */
 };
 struct scrub_note { /* NULL: nothing was ever wrong */
 	struct scrub_place v[SCRUB_PLACES_MAX]; /* ascending */
 	int n;
 	bool is_mending;
-	int64_t retry_ms; /* doubles with each repair that leaves records lost; 0: none has */
+	int64_t retry_ms; /* doubles with each repair that fails; 0: none has */
 };
 struct scrubbed { /* of a partition */
 	struct list node;        /* on a queue's list of those that are due */
@@ -60,7 +61,7 @@ must_check enum err scrubbing_read(const struct partition *, int64_t offset, int
 				   int64_t max_bytes, unsigned flags, struct plog_read *);
 /* May the offset be read?  If so, *bound is lowered to the next damaged place. */
 enum kerr scrubbing_admits(const struct partition *, int64_t offset, int64_t *bound);
-/* False: nothing is lost.  Else in a few words what. */
+/* True: damage cannot be repaired now; `why` has the cause and the way out. */
 bool scrubbing_trouble(const struct partition *, char *why, size_t cap);
 bool scrubbing_mends(const struct partition *); /* a segment of it is written anew */
 void scrubbing_free(struct partition *);
@@ -75,6 +76,7 @@ void scrub_run_free(struct shard *);
 void scrubbing_note(struct partition *, int64_t from, int64_t to, const struct scrub_place *,
 		    int n);
 bool scrubbing_is_lost(const struct partition *, int64_t from, int64_t to); /* as is known */
-/* Those in [from, to) cannot be mended. */
-void scrubbing_lose(struct partition *, int64_t from, int64_t to, int64_t again_ms);
+/* Those in [from, to) could not be repaired, and take the state; lost ones stay lost. */
+void scrubbing_postpone(struct partition *, int64_t from, int64_t to,
+			const struct scrub_place *state);
 void scrubbing_over(struct partition *, int64_t again_ms); /* until the next look; 0: all is read */

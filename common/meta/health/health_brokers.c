@@ -156,16 +156,13 @@ static void look_at_rot(struct survey *s, int32_t broker, const Weir__BrokerCond
 	if (c->rotten > 0) {
 		s->rot.grade = GRADE_CRITICAL;
 		s->rot.can_wait = false;
-		finding_tell(
-			mem, &s->rot,
-			arena_printf(
-				mem,
-				"broker %d has damaged records in %d partition%s; %s: check its "
-				"disk, and start any broker that may have an intact replica; in a "
-				"compacted topic, let another replica lead",
-				broker, c->rotten, c->rotten == 1 ? "" : "s",
-				c->rotten_first ? words_shown(mem, c->rotten_first) : "")
-				.at);
+		finding_tell(mem, &s->rot,
+			     arena_printf(mem,
+					  "broker %d has damaged records in %d partition%s: check "
+					  "its disk; %s",
+					  broker, c->rotten, c->rotten == 1 ? "" : "s",
+					  c->rotten_first ? words_shown(mem, c->rotten_first) : "")
+				     .at);
 	} else if (c->mended > 0) {
 		s->rot.can_wait = s->rot.grade != GRADE_CRITICAL;
 		s->rot.grade = i32_max((int32_t)s->rot.grade, GRADE_WARNING);
@@ -375,6 +372,7 @@ void health_of_brokers(struct arena *mem, const struct health_facts *v,
 	health_find(h, s.disks);
 	health_find(h, s.doors);
 	health_find(h, s.compaction);
+	h->has_damage = s.rot.grade == GRADE_CRITICAL;
 	health_find(h, s.rot);
 	finding_add_reported(mem, &s.certificates, reported, CHECK_CERTIFICATES);
 	if (s.certificates.detail)

@@ -249,15 +249,17 @@ static void print_text(struct cli *cli, const struct view *v, const struct healt
 {
 	const Weir__ControllerState *c = v->controller;
 	enum grade writes = h->services[SERVICE_WRITES];
+	bool is_at_risk =
+		h->has_damage || h->parts.under_min + h->parts.offline + h->parts.conflicts > 0;
 	enum out_color color = h->is_well                   ? OUT_GREEN
 			       : h->worst == GRADE_CRITICAL ? OUT_RED
 							    : OUT_YELLOW;
 
 	printf("%s  cluster %s   data at risk: %s   writes blocked: %s\n",
 	       text_colored(cli, color, health_verdict(h)), c->cluster_id,
-	       h->parts.under_min + h->parts.offline + h->parts.conflicts ? "yes"
-	       : h->evidence[SOURCE_BROKERS].gap                          ? "unknown"
-									  : "no",
+	       is_at_risk                        ? "yes"
+	       : h->evidence[SOURCE_BROKERS].gap ? "unknown"
+						 : "no",
 	       writes == GRADE_OK        ? "no"
 	       : writes == GRADE_UNKNOWN ? "unknown"
 					 : "yes");
