@@ -64,7 +64,7 @@ PKGS += libcurl jose jansson rdkafka expat
 GOALS := $(or $(MAKECMDGOALS),all)
 ifeq ($(MAKELEVEL),0)
 ifneq ($(filter e2e combined interop% tier-stores upgrade pages packages perf% fuzz fuzz-save sim-chance format changed,$(GOALS)),)
-$(shell sh deploy/setup.sh build test $(if $(filter packages interop% tier-stores perf-app perf-schemas perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) \
+$(shell sh deploy/setup.sh build test $(if $(filter packages interop% tier-stores perf-app perf-damage perf-schemas perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) \
 	$(if $(filter perf-sick,$(GOALS)),sick) >&2)
 endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
@@ -148,7 +148,7 @@ pick      = $(if $(T),$(sort $(foreach word,$(T),$(foreach t,$(1),$(if $(findstr
 
 .PHONY: all gen debug release test unit wire story e2e interop upgrade pages packages deb sim sim-swarm sim-mirror sim-scenes sim-schedules sim-nightly sim-twice sim-chance mutants fuzz perf perf-released perf-stalls perf-coord perf-tls perf-versus perf-groups perf-txn perf-outage perf-metrics asan ubsan tsan \
 	quick changed test-syntax fuzz-save fuzz-replay perf-throttles perf-mirror perf-share perf-sustained perf-metadata \
-	sim-balancer sim-tiered perf-balance perf-sick perf-app perf-schemas perf-tier tier-stores \
+	sim-balancer sim-tiered perf-balance perf-damage perf-sick perf-app perf-schemas perf-tier tier-stores \
 	interop-mirror arm64 lint format run demo install uninstall clean help ci check tests tools fuzzers
 .DEFAULT_GOAL := all
 
@@ -420,6 +420,8 @@ perf-mirror: all tools ## mirroring beside MirrorMaker 2: bytes per CPU second, 
 	BUILD=$(abspath $(B)) tests/perf/mirror.py
 perf-compact: all tools ## compaction: beside Apache Kafka's cleaner, and beside producers
 	BUILD=$(abspath $(B)) tests/perf/compact.py
+perf-damage: all ## what verified reads cost, and how long a repair blocks a consumer
+	BUILD=$(abspath $(B)) tests/perf/damage.py
 perf-groups: all tools ## consumer groups: how long a join, a leave, a death take; commits; beside Apache Kafka
 	BUILD=$(abspath $(B)) tests/perf/groups.py
 perf-txn: all tools ## transactions: how long one takes, how many a second, readers; beside Apache Kafka
