@@ -21,7 +21,6 @@ struct log_lookup {
 		struct {
 			int64_t bound, max_bytes;
 			bool min_one;
-			int32_t (*find_epoch)(struct str data, int64_t offset);
 		};
 		struct batch batch;
 	} in;

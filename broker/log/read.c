@@ -117,7 +117,8 @@ static enum err run_read(struct plog *l, struct log_lookup *q)
 		e = ERR_PENDING;
 	}
 	if (!e && q->key[2] != UNVERIFIED && !is_trusted(l, span, segment)) {
-		struct known_epochs epochs = { (int32_t)q->key[2], q->data, q->in.find_epoch };
+		struct known_epochs epochs = { (int32_t)q->key[2], (const void *)q->data.at,
+					       (int32_t)(q->data.n / sizeof(*epochs.v)) };
 
 		e = plog_verify_span(l, segment, q->in.bound, &epochs, span);
 	}
@@ -165,8 +166,8 @@ static enum err read_span(struct plog *l, int64_t offset, int64_t bound, int64_t
 
 	if (epochs) {
 		q.key[2] = epochs->max;
-		q.data = epochs->rows;
-		q.in.find_epoch = epochs->find;
+		q.data = (struct str){ (const char *)epochs->v,
+				       (size_t)epochs->n * sizeof(*epochs->v) };
 	}
 	e = plog_look_up(l, &q);
 	*out = e ? (struct plog_read){ .first_offset = offset, .next_offset = offset } : q.out.span;

@@ -95,7 +95,7 @@ static bool read_bytes(void *arg, enum segment_file file, int64_t at, void *to, 
 static bool is_possible_epoch(void *arg, int64_t offset, int32_t epoch)
 {
 	const struct known_epochs *epochs = ((const struct verifier *)arg)->epochs;
-	int32_t known = epochs->find ? epochs->find(epochs->rows, offset) : -1;
+	int32_t known = leader_epoch_find(epochs->v, epochs->n, offset, -1);
 
 	return epoch == -1 || (known >= 0 ? epoch == known : epoch >= 0 && epoch <= epochs->max);
 }

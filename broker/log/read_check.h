@@ -5,6 +5,7 @@
  * read misses the page cache in their segment: its read-ahead may have loaded them again. */
 #pragma once
 #include "broker/log/log.h"
+#include "common/wire/leader_epoch.h"
 
 struct read_check {
 	int64_t trusted_from;       /* this process has appended the offsets from here on */
@@ -13,8 +14,8 @@ struct read_check {
 
 struct known_epochs { /* of leaders; a batch with another one is damaged */
 	int32_t max;
-	struct str rows; /* a job gets a copy */
-	int32_t (*find)(struct str rows, int64_t offset); /* -1: unknown.  May be NULL */
+	const struct epoch_entry *v; /* a job gets a copy */
+	int32_t n;
 };
 /* plog_read_with for a client. */
 must_check enum err plog_read_verified(struct plog *, int64_t offset, int64_t bound,

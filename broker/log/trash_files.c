@@ -138,7 +138,7 @@ enum err trash_files_measure(struct env *env, const char *dir, struct trash_exte
 {
 	const struct found *last = NULL;
 	struct plog_names names = { 0 };
-	struct epoch_row *epochs = NULL;
+	struct epoch_entry *epochs = NULL;
 	int32_t n_epochs = 0;
 	enum err e = plog_names_read(env, dir, &names);
 

@@ -115,7 +115,7 @@ static void small_files(struct fakefs *fs, const uint8_t *at, size_t n)
 {
 	struct producer_row *producers;
 	struct meta_properties meta;
-	struct epoch_row *epochs;
+	struct epoch_entry *epochs;
 	struct checkpoint c;
 	int32_t rows;
 

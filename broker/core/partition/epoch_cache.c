@@ -75,20 +75,9 @@ struct epoch_entry epoch_cache_end_in_copy(const struct epoch_cache *c, int32_t 
 	return (struct epoch_entry){ c->n > 0 ? epoch_cache_latest(c) : epoch, log_end };
 }
 
-/* From the end: the asked offset is nearly always in the newest epoch. */
 int32_t epoch_cache_at(const struct epoch_cache *c, int64_t offset)
 {
-	int32_t low = 0, high = c->n;
-
-	while (low < high) {
-		int32_t middle = low + (high - low) / 2;
-
-		if (c->v[middle].start_offset <= offset)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low > 0 ? c->v[low - 1].epoch : EPOCH_NONE;
+	return leader_epoch_find(c->v, c->n, offset, EPOCH_NONE);
 }
 
 void epoch_cache_truncate_end(struct epoch_cache *c, int64_t offset)

@@ -4,12 +4,8 @@
  * persists it to leader-epoch-checkpoint whenever `version` has changed.  Owned by the partition;
  * after a crash it is rebuilt from the checkpoint and the batches scanned. */
 #pragma once
-#include "common/base/base.h"
+#include "common/wire/leader_epoch.h"
 
-struct epoch_entry {
-	int32_t epoch;
-	int64_t start_offset;
-};
 struct epoch_cache {
 	struct epoch_entry *v;   /* heap, owned */
 	int32_t n, cap;

@@ -208,7 +208,7 @@ static bool is_of_epoch(void *arg, int64_t offset, int32_t epoch)
 
 int32_t scrub_epoch_of(const struct scrub_round *r, int64_t offset, int32_t otherwise)
 {
-	return epoch_rows_at(r->order.epochs, r->order.n_epochs, offset, otherwise);
+	return leader_epoch_find(r->order.epochs, r->order.n_epochs, offset, otherwise);
 }
 
 static void check_some(struct scrub_round *r, int64_t bytes)

@@ -23,7 +23,7 @@ struct scrub_order {
 	int64_t from;
 	int64_t bound;    /* the high watermark: others have what lies below */
 	int64_t clean_to; /* compacted up to here: what others lack there was superseded */
-	struct epoch_row *epochs; /* heap, moved; of the whole log */
+	struct epoch_entry *epochs; /* heap, moved; of the whole log */
 	int32_t n_epochs;
 	struct aborted_txn *aborted; /* the same: all that are known of the log */
 	int32_t n_aborted;

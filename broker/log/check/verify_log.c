@@ -20,7 +20,7 @@ struct look {
 	struct verify *v;
 	struct verify_log *log;
 	struct verify_names names;
-	struct epoch_row *epochs;
+	struct epoch_entry *epochs;
 	int32_t n_epochs;
 	int64_t adopted; /* segments below may end early */
 	bool is_dense;
@@ -171,7 +171,7 @@ static bool read_part(void *arg, enum segment_file file, int64_t at, void *to, s
 static bool is_of_epoch(void *arg, int64_t offset, int32_t epoch)
 {
 	const struct look *k = ((const struct sealed *)arg)->look;
-	int32_t known = epoch_rows_at(k->epochs, k->n_epochs, offset, epoch);
+	int32_t known = leader_epoch_find(k->epochs, k->n_epochs, offset, epoch);
 
 	return epoch == -1 || epoch == known ||
 	       (!k->log->was_closed && epoch > k->epochs[k->n_epochs - 1].epoch);

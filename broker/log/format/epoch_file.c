@@ -6,22 +6,9 @@
 #define TEXT_MAX ((size_t)16 << 20)
 #define LINE_ROOM 40
 
-static enum err parse(struct str rest, struct epoch_row **v, int32_t *n);
+static enum err parse(struct str rest, struct epoch_entry **v, int32_t *n);
 
-int32_t epoch_rows_at(const struct epoch_row *v, int32_t n, int64_t offset, int32_t otherwise)
-{
-	for (int32_t low = 0; low < n;) {
-		int32_t middle = low + (n - low) / 2;
-
-		if (v[middle].start_offset <= offset)
-			low = middle + 1;
-		else
-			n = middle;
-	}
-	return n == 0 ? otherwise : v[n - 1].epoch;
-}
-
-enum err epoch_file_write(struct env *env, const char *dir, const struct epoch_row *v, int32_t n)
+enum err epoch_file_write(struct env *env, const char *dir, const struct epoch_entry *v, int32_t n)
 {
 	size_t cap = ((size_t)n + 1) * LINE_ROOM;
 	char *at = mem_alloc(cap);
@@ -38,7 +25,7 @@ enum err epoch_file_write(struct env *env, const char *dir, const struct epoch_r
 	return e;
 }
 
-enum err epoch_file_read(struct env *env, const char *dir, struct epoch_row **v, int32_t *n)
+enum err epoch_file_read(struct env *env, const char *dir, struct epoch_entry **v, int32_t *n)
 {
 	char *text;
 	size_t bytes;
@@ -60,7 +47,7 @@ enum err epoch_file_read(struct env *env, const char *dir, struct epoch_row **v,
 	return e == ERR_LIMIT ? ERR_CORRUPT : e;
 }
 
-static enum err parse(struct str rest, struct epoch_row **v, int32_t *n)
+static enum err parse(struct str rest, struct epoch_entry **v, int32_t *n)
 {
 	int32_t version, count;
 	struct str line, epoch;
@@ -73,7 +60,7 @@ static enum err parse(struct str rest, struct epoch_row **v, int32_t *n)
 		return ERR_CORRUPT;
 	*v = mem_alloc((size_t)count * sizeof(**v) + 1);
 	for (; *n < count; (*n)++) {
-		struct epoch_row *row = &(*v)[*n];
+		struct epoch_entry *row = &(*v)[*n];
 
 		if (!small_file_line(&rest, &line) || !str_cut(&line, ' ', &epoch) ||
 		    parse_i32(epoch, &row->epoch) != ERR_OK ||

@@ -6,18 +6,12 @@
  *   3 1200 */
 #pragma once
 #include "broker/log/format/small_file.h"
+#include "common/wire/leader_epoch.h"
 
 #define EPOCH_FILE "leader-epoch-checkpoint"
 
-struct epoch_row {
-	int32_t epoch;
-	int64_t start_offset;
-};
-
-/* In which the offset was written; before the first one: `otherwise`. */
-int32_t epoch_rows_at(const struct epoch_row *, int32_t n, int64_t offset, int32_t otherwise);
-must_check enum err epoch_file_write(struct env *, const char *dir, const struct epoch_row *,
+must_check enum err epoch_file_write(struct env *, const char *dir, const struct epoch_entry *,
 				     int32_t n);
 /* *v: heap, the caller's; a missing file has no rows.  ERR_CORRUPT: none, rebuild from the log. */
-must_check enum err epoch_file_read(struct env *, const char *dir, struct epoch_row **v,
+must_check enum err epoch_file_read(struct env *, const char *dir, struct epoch_entry **v,
 				    int32_t *n);

@@ -16,7 +16,7 @@ struct epochs_job {
 	enum err err;
 	int32_t n;
 	char dir[PARTITION_PATH_MAX];
-	struct epoch_row rows[];
+	struct epoch_entry rows[];
 };
 struct producers_job {
 	struct job job;
@@ -55,8 +55,7 @@ void persist_epochs(struct partition *p)
 	j->version = p->epochs.version;
 	j->n = p->epochs.n;
 	for (int32_t i = 0; i < j->n; i++)
-		j->rows[i] =
-			(struct epoch_row){ p->epochs.v[i].epoch, p->epochs.v[i].start_offset };
+		j->rows[i] = p->epochs.v[i];
 	partition_path(p, j->dir);
 	p->is_saving_epochs = true;
 	p->epochs_saving_from = p->epochs.changed_from;

@@ -25,19 +25,12 @@ bool persist_is_saved(const struct partition *p)
 
 enum err persist_epochs_now(struct partition *p)
 {
-	struct epoch_row *rows;
 	char dir[PARTITION_PATH_MAX];
-	enum err e;
 
 	if (persist_is_saved(p))
 		return ERR_OK;
-	rows = mem_alloc(sizeof(*rows) * (size_t)(p->epochs.n + 1));
-	for (int32_t i = 0; i < p->epochs.n; i++)
-		rows[i] = (struct epoch_row){ p->epochs.v[i].epoch, p->epochs.v[i].start_offset };
 	partition_path(p, dir);
-	e = epoch_file_write(p->shard->env, dir, rows, p->epochs.n);
-	mem_free(rows);
-	return e;
+	return epoch_file_write(p->shard->env, dir, p->epochs.v, p->epochs.n);
 }
 
 enum err persist_producers_now(struct partition *p)
@@ -115,7 +108,7 @@ enum err producers_copy_write(struct env *env, const struct producers_copy *c)
 
 enum err persist_load_epochs(struct env *env, struct partition *p, const char *dir)
 {
-	struct epoch_row *v = NULL;
+	struct epoch_entry *v = NULL;
 	int32_t n = 0;
 	enum err e = epoch_file_read(env, dir, &v, &n);
 

@@ -36,7 +36,7 @@ struct move_swap {
 	bool has_target_failed, has_source_failed;
 	char retired[LOGDIR_NAME_MAX];
 	int32_t n_epochs;
-	struct epoch_row epochs[];
+	struct epoch_entry epochs[];
 };
 
 /* ---- in a job of the target ------------------------------------------------------------------ */
@@ -151,8 +151,7 @@ static struct move_swap *copy_state(const struct move *m)
 		 m->name);
 	s->n_epochs = p->epochs.n;
 	for (int32_t i = 0; i < s->n_epochs; i++)
-		s->epochs[i] =
-			(struct epoch_row){ p->epochs.v[i].epoch, p->epochs.v[i].start_offset };
+		s->epochs[i] = p->epochs.v[i];
 	return s;
 }
 

@@ -91,8 +91,7 @@ static struct scrub_order order_for(const struct scrub_run *r)
 
 	o.epochs = mem_alloc(sizeof(*o.epochs) * (size_t)(o.n_epochs + 1));
 	for (int32_t i = 0; i < o.n_epochs; i++)
-		o.epochs[i] =
-			(struct epoch_row){ p->epochs.v[i].epoch, p->epochs.v[i].start_offset };
+		o.epochs[i] = p->epochs.v[i];
 	o.aborted = mem_alloc(sizeof(*o.aborted) * (size_t)(o.n_aborted + 1));
 	if (o.n_aborted > 0)
 		memcpy(o.aborted, p->aborted.v, sizeof(*o.aborted) * (size_t)o.n_aborted);

@@ -198,22 +198,14 @@ bool scrubbing_suspect(struct partition *p, int64_t offset)
 	return true;
 }
 
-static int32_t find_epoch(struct str rows, int64_t offset)
-{
-	struct epoch_cache epochs = { .v = (struct epoch_entry *)(uintptr_t)rows.at,
-				      .n = (int32_t)(rows.n / sizeof(struct epoch_entry)) };
-
-	return epoch_cache_at(&epochs, offset);
-}
-
 /* Like the scrubber, it compares only committed batches with the recorded epochs. */
 enum err scrubbing_read(const struct partition *p, int64_t offset, int64_t bound, int64_t max_bytes,
 			unsigned flags, struct plog_read *out)
 {
 	struct known_epochs epochs = {
 		.max = i32_max(p->replica.leader_epoch, epoch_cache_latest(&p->epochs)),
-		.rows = { (const char *)p->epochs.v, (size_t)p->epochs.n * sizeof(*p->epochs.v) },
-		.find = offset < p->replica.high_watermark ? find_epoch : NULL,
+		.v = p->epochs.v,
+		.n = offset < p->replica.high_watermark ? p->epochs.n : 0,
 	};
 
 	return is_on(p->shard)

@@ -191,7 +191,7 @@ static void take_unfit(void *arg, const char *dir, int64_t base)
 
 static bool has_later_leader(struct adoption *a, const char *path, const struct image_partition *p)
 {
-	struct epoch_row *v = NULL;
+	struct epoch_entry *v = NULL;
 	int32_t n = 0;
 	bool has = epoch_file_read(&a->env, path, &v, &n) == ERR_OK && n > 0 &&
 		   v[n - 1].epoch > p->leader_epoch;

@@ -111,10 +111,10 @@ TEST(a_small_file_is_replaced_or_not)
 
 TEST(epoch_files)
 {
-	const struct epoch_row rows[] = { { 0, 0 }, { 3, 1200 } };
+	const struct epoch_entry rows[] = { { 0, 0 }, { 3, 1200 } };
 	static const char *const bad[] = { "0\n2\n3 5\n3 6\n", "0\n2\n3 5\n4 5\n", "0\n1\n-1 0\n",
 					   "1\n0\n", "0\n2\n0 0\n" };
-	struct epoch_row *v;
+	struct epoch_entry *v;
 	struct fakefs fs;
 	int32_t n;
 

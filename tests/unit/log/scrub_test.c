@@ -48,14 +48,14 @@ static struct scrub *next(struct story *s, int64_t from)
 	struct scrub_order o = { .from = from,
 				 .bound = plog_end(s->kit.l),
 				 .clean_to = s->clean_to,
-				 .epochs = mem_alloc(8 * sizeof(struct epoch_row)) };
+				 .epochs = mem_alloc(8 * sizeof(struct epoch_entry)) };
 
 	for (int i = 0; i < s->kit.n; i++) {
 		const struct batch *b = &s->kit.v[i].view;
 
 		if (o.n_epochs == 0 || o.epochs[o.n_epochs - 1].epoch != b->leader_epoch)
 			o.epochs[o.n_epochs++] =
-				(struct epoch_row){ b->leader_epoch, b->base_offset };
+				(struct epoch_entry){ b->leader_epoch, b->base_offset };
 	}
 	return scrub_new(s->kit.l, &s->kit.fs.env, &o);
 }
