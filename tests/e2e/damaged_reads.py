@@ -299,5 +299,23 @@ def a_repair_waits_for_space_instead_of_filling_the_disk():
     with_small_disk(1, 48, story, conf={"log.dir.free.bytes.min": 4 << 20, "offsets.topic.num.partitions": 1})
 
 
+@test
+def health_does_not_blame_other_replicas_for_a_failed_write():
+    with Cluster() as c:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=3)
+        write(c, "t", 5000)
+        c.weir("local", "down")
+        flip(c.log_dir(1, "t"), 1, VALUE)
+        start(c)
+        lead_with(c, "t", 1)
+        obstacle = pathlib.Path(c.log_dir(1, "t"), f"{0:020}.log.cleaned")
+        obstacle.mkdir()
+        with contextlib.closing(Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g"})) as consumer:
+            consumer.assign([TopicPartition("t", 0, 1)])
+            wait_for(lambda: "t-0: an I/O error prevents the repair of offsets 1 to 1" in check_health(c), 20, "the cause")
+        obstacle.rmdir()
+        purge(c, 1, "t")
+
+
 if __name__ == "__main__":
     main()

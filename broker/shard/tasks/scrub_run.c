@@ -416,7 +416,7 @@ static void wait_for_space(struct scrub_run *r)
 	struct partition *p = r->p;
 	int64_t bytes = scrub_exchange(r->s)->old_bytes;
 	bool seems_to_fit = compacting_can_write_segment(p, bytes);
-	struct scrub_place state = { .lacks_space = true,
+	struct scrub_place state = { .err = ERR_NOSPACE,
 				     .awaited_bytes = seems_to_fit ? 0 : bytes,
 				     .again_ms = env_mono_ms(p->shard->env) };
 
@@ -433,13 +433,14 @@ static void put_off(struct scrub_run *r)
 	enum err e = r->s->err;
 
 	if (e == ERR_IO || e == ERR_CORRUPT) {
+		struct scrub_place state = { .is_lost = true,
+					     .err = e == ERR_IO ? e : ERR_OK,
+					     .again_ms = env_mono_ms(r->p->shard->env) + AGAIN_MS };
+
 		log_error("scrub", "a closed segment cannot be repaired",
 			  F_Z("partition", r->p->dir_name), F_I64("segment", r->s->base),
 			  F_Z("why", err_text(e)));
-		scrubbing_postpone(r->p, r->s->base, r->s->end,
-				   &(struct scrub_place){
-					   .is_lost = true,
-					   .again_ms = env_mono_ms(r->p->shard->env) + AGAIN_MS });
+		scrubbing_postpone(r->p, r->s->base, r->s->end, &state);
 		return;
 	}
 	if (e == ERR_NOSPACE)

@@ -235,25 +235,34 @@ bool scrubbing_mends(const struct partition *p)
 	return p->scrubbed.note && p->scrubbed.note->is_mending;
 }
 
+static void describe_place(const struct partition *p, const struct scrub_place *v, char *out,
+			   size_t cap)
+{
+	const char *cause = "no replica has";
+	const char *advice = "start any broker that may have an intact replica; in a compacted "
+			     "topic, let another replica lead";
+
+	if (v->err == ERR_NOSPACE) {
+		cause = "no space to repair";
+		advice = "free as much space as their segment takes, and let another replica lead "
+			 "until then";
+	} else if (v->err) {
+		cause = "an I/O error prevents the repair of";
+		advice = "let another replica lead, and replace the disk";
+	}
+	snprintf(out, cap, "%s: %s offsets %" PRId64 " to %" PRId64 ": %s", p->dir_name, cause,
+		 v->from, v->to - 1, advice);
+}
+
 bool scrubbing_trouble(const struct partition *p, char *why, size_t cap)
 {
 	const struct scrub_note *n = p->scrubbed.note;
 
-	for (int i = 0; n && i < n->n; i++) {
-		const struct scrub_place *v = &n->v[i];
-		const char *cause = v->is_lost ? "no replica has" : "no space to repair";
-		const char *advice =
-			v->is_lost ? "start any broker that may have an intact replica; in a "
-				     "compacted topic, let another replica lead"
-				   : "free as much space as their segment takes, and let another "
-				     "replica lead until then";
-
-		if ((v->is_lost || v->lacks_space) && v->to > p->replica.log_start) {
-			snprintf(why, cap, "%s: %s offsets %" PRId64 " to %" PRId64 ": %s",
-				 p->dir_name, cause, v->from, v->to - 1, advice);
+	for (int i = 0; n && i < n->n; i++)
+		if ((n->v[i].is_lost || n->v[i].err) && n->v[i].to > p->replica.log_start) {
+			describe_place(p, &n->v[i], why, cap);
 			return true;
 		}
-	}
 	return false;
 }
 
@@ -275,7 +284,7 @@ void scrubbing_postpone(struct partition *p, int64_t from, int64_t to,
 	for (int i = 0; n && i < n->n; i++)
 		if (n->v[i].from >= from && n->v[i].to <= to) {
 			n->v[i].is_lost |= state->is_lost;
-			n->v[i].lacks_space = state->lacks_space;
+			n->v[i].err = state->err;
 			n->v[i].again_ms = state->again_ms;
 			n->v[i].awaited_bytes = state->awaited_bytes;
 		}

@@ -18,8 +18,8 @@ struct shard;
 #define SCRUB_PLACES_MAX 8
 struct scrub_place {
 	int64_t from, to;
-	bool is_lost;     /* no replica has it */
-	bool lacks_space; /* for the new segment */
+	bool is_lost;     /* no replica has it, or the disk fails: readers get a fatal error */
+	enum err err;     /* of this broker's disk, in the last repair: ERR_NOSPACE or ERR_IO */
 	int64_t again_ms; /* monotonic: when it is looked at again */
 	int64_t awaited_bytes; /* or as soon as a segment of this size fits; 0: no sooner */
 };
