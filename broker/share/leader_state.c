@@ -134,13 +134,13 @@ static enum err resolve_start(struct share_leader *l, int64_t *start)
 static int32_t find_newest_known_epoch(const struct share_leader *l)
 {
 	const struct partition *p = l->partition;
-	int64_t recovered = p->shard->image->history.recovered.highest_epoch;
 	int32_t stored = l->former_epoch, present = p->replica.leader_epoch, newest = stored;
+	int32_t adopted = history_find_adoption_epoch(p->shard->image,
+						      get_metadata(l)->adoption_epoch, present);
 
-	/* Kafka stores progress under an older epoch, and a reset under 0.  An adoption is recorded
-	 * as a recovery, and a later recovery replaces that record. */
-	if (stored >= 0 && stored <= recovered - HISTORY_RECOVERY_EPOCHS && recovered <= present)
-		newest = (int32_t)recovered - 1;
+	/* Kafka stores progress under an older epoch, and a reset under 0. */
+	if (stored >= 0 && adopted > 0 && stored <= adopted - HISTORY_RECOVERY_EPOCHS)
+		newest = adopted - HISTORY_RECOVERY_EPOCHS;
 	/* A start offset among copied records has the epoch of the last cut, or none. */
 	if (p->mirroring.was_copy && stored <= log_cuts_get_epoch(&get_metadata(l)->cuts) &&
 	    (stored >= 0 || l->op.start_offset <= p->mirroring.copied_end))

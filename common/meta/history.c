@@ -128,6 +128,20 @@ void history_begin_term(const struct image *im, uint64_t random, struct arena *m
 	m->has_previous_term_id = m->previous_term_id != 0;
 }
 
+int32_t history_find_adoption_epoch(const struct image *im, int32_t saved_epoch,
+				    int32_t leader_epoch)
+{
+	int64_t epoch = im->history.recovered.highest_epoch;
+
+	if (saved_epoch != 0)
+		return saved_epoch;
+	/* An adoption leaves no `recovered`, only the steps of the controller and leader epochs. */
+	if (epoch == 0 && im->controller_epoch >= HISTORY_RECOVERY_EPOCHS)
+		epoch = i32_max(leader_epoch, HISTORY_RECOVERY_EPOCHS);
+	/* A partition with a lower epoch was created afterwards. */
+	return epoch > 0 && epoch <= leader_epoch ? (int32_t)epoch : -1;
+}
+
 void history_apply(struct history *h, const Weir__LeaderRecord *m)
 {
 	/* Raft takes two terms of the same number for one, and so may splice two histories.  The

@@ -47,6 +47,12 @@ bool history_is_refused(enum history_verdict); /* older or diverged */
 /* Does a partition that both have go back to an earlier epoch? */
 bool history_epochs_go_back(const struct image *before, const struct image *after);
 
+/* Returns the leader epoch with which a partition may have been adopted from Kafka, or -1.  An
+ * adoption or a recovery saves that as the partition's adoption_epoch.  Older releases neither
+ * write nor keep it; then the result is estimated, and their recoveries count as adoptions. */
+int32_t history_find_adoption_epoch(const struct image *, int32_t saved_epoch,
+				    int32_t leader_epoch);
+
 struct history_position history_position_of(const struct image *);
 /* The higher one of each number, without a term id. */
 struct history_position history_position_max(struct history_position, struct history_position);

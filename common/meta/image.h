@@ -79,6 +79,7 @@ struct image_partition {
 	int32_t leader, leader_epoch, partition_epoch;  /* leader -1: none */
 	int32_t loss_epoch, unverified_epoch;           /* see records.proto; 0: there was none */
 	int32_t conflict;                               /* likewise; only with has_conflict */
+	int32_t adoption_epoch;                         /* see history_find_adoption_epoch */
 	bool is_recovering, has_conflict;
 	uint8_t move_goal; /* BalanceGoal of the balancer's reassignment in progress; 0: none */
 	int64_t placed_ms; /* when an operator last chose its replicas; 0: never */

@@ -338,6 +338,7 @@ static enum err apply_partition(struct image *im, const Weir__PartitionRecord *r
 		.partition_epoch = r->partition_epoch,
 		.loss_epoch = r->loss_epoch,
 		.unverified_epoch = r->unverified_epoch,
+		.adoption_epoch = r->adoption_epoch,
 		.has_conflict = r->has_conflict,
 		.conflict = r->conflict,
 		.move_goal = r->has_move_goal ? (uint8_t)r->move_goal : 0,

@@ -286,6 +286,8 @@ static void dump_topic(struct dump *d, const struct image_topic *t)
 		r.loss_epoch = p->loss_epoch;
 		r.has_unverified_epoch = p->unverified_epoch > 0;
 		r.unverified_epoch = p->unverified_epoch;
+		r.has_adoption_epoch = p->adoption_epoch != 0;
+		r.adoption_epoch = p->adoption_epoch;
 		r.has_conflict = p->has_conflict;
 		r.conflict = p->conflict;
 		r.cuts = p->cuts.n > 0 ? &cuts : NULL;

@@ -300,16 +300,21 @@ static void go_ahead(struct recover *r)
 	start.next_producer_id =
 		i64_max(start.next_producer_id, producer_id_find_first(str_of(cluster_id)));
 	start.next_producer_id += times * PRODUCERS_AHEAD;
-	im->history = (struct history){ .recovered = start };
 	im->offset = start.offset;
 	im->next_producer_id = start.next_producer_id;
 	for (int32_t i = 0; i < im->n_topics; i++)
 		for (int32_t n = 0; n < image_topic_at(im, i)->n_partitions; n++) {
 			struct image_partition p = *image_partition(image_topic_at(im, i), n);
 
+			if (r->is_adoption)
+				p.adoption_epoch = (int32_t)start.highest_epoch;
+			else
+				p.adoption_epoch = history_find_adoption_epoch(im, p.adoption_epoch,
+									       p.leader_epoch);
 			p.leader_epoch = p.partition_epoch = (int32_t)start.highest_epoch;
 			image_set_partition(im, i, n, &p);
 		}
+	im->history = (struct history){ .recovered = start };
 }
 
 static void dump(void *state, void (*each)(void *arg, const Weir__MetadataRecord *), void *arg)

@@ -22,6 +22,7 @@ struct recover {
 	int64_t last_ms;                 /* wall clock of the newest record; -1: it is not told */
 	bool is_member;                  /* the directory has a quorum-state */
 	bool is_old;                     /* the image may be months behind: further ahead */
+	bool is_adoption;                /* the image is Kafka's */
 	struct history_position seen;    /* the highest numbers that brokers have told */
 	char cluster_id[64];             /* of the image, after recover_replace; else empty */
 	char copy[4096];                 /* where recover_write puts a copy of what is there */

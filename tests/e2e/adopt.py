@@ -105,7 +105,9 @@ def only_what_was_decided_comes_along():
         c.weir("local", "up")
         c.refresh()
         expect_eq([(t["topic"], t["partitions"]) for t in c.json("topics", "list")["items"]], [("t", 3)], "topics")
-        expect("987654321" in c.weir("metadata", "snapshot", "show", "-o", "jsonl").stdout, "a config is gone")
+        snapshot = c.weir("metadata", "snapshot", "show", "-o", "jsonl").stdout
+        expect("987654321" in snapshot, "a config is gone")
+        expect_eq(re.findall(r'"adoption_epoch": ?(\d+)', snapshot), ["1005"] * 3, "where Kafka's leader epochs end")
         expect_eq([r["resource"] for r in c.json("configs", "list")["items"] if r["key"] in ("metrics", "match")],
                   ["client-metrics/all"], "subscriptions")
         send_ok(producer(c), "t", b"new")

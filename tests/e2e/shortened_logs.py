@@ -11,6 +11,7 @@ from lib.mirror_groups import commit, read_commit, read_overrides, reset_share, 
 from lib.records import consume, produce
 from lib.share_consumer import SHARE_CONF, configure_group
 from mirror_copy import find_epoch_end
+from recover import lose_all
 from share_leader import elect_unclean, settle_all
 
 
@@ -105,6 +106,28 @@ def a_reset_share_group_returns_to_a_rollback_without_a_trace_and_to_no_older_ep
         c.restart(2)
         write(c, "t", 6)
         c.restart(2)
+        expect_eq(settle_all(c, 1), list(range(4, 10)), "offsets of the share group")
+
+
+@test
+def a_share_group_returns_to_a_rollback_after_recoveries_of_the_quorum():
+    with Cluster(2, SHARE_CONF) as c:
+        c.create("t", [[2]])
+        configure_group(c, "g", share_auto_offset_reset="earliest")
+        write(c, "t", 4)
+        segment = os.path.join(c.log_dir(2, "t"), f"{0:020}.log")
+        size = os.path.getsize(segment)
+        write(c, "t", 3)
+        settle_all(c, 7)
+        c.kill(2)
+        os.truncate(segment, size)
+        c.restart(2)
+        write(c, "t", 6)
+        for _ in range(2):
+            epoch = c.partition("t")["leader_epoch"]
+            c.weir(*lose_all(c), "--from-brokers", "--yes")
+            c.restart(101)
+            wait_for(lambda epoch=epoch: find_epoch_end(c, epoch + 1000)[1] == 10, 60, "the leader's new epoch")
         expect_eq(settle_all(c, 1), list(range(4, 10)), "offsets of the share group")
 
 

@@ -161,7 +161,7 @@ static bool partition_equal(const struct image_partition *a, const struct image_
 	       a->unverified_epoch == b->unverified_epoch && a->has_conflict == b->has_conflict &&
 	       a->conflict == b->conflict && a->move_goal == b->move_goal &&
 	       a->placed_ms == b->placed_ms && mirroring_equal(&a->mirroring, &b->mirroring) &&
-	       log_cuts_equal(&a->cuts, &b->cuts);
+	       a->adoption_epoch == b->adoption_epoch && log_cuts_equal(&a->cuts, &b->cuts);
 }
 
 static bool configs_equal(const struct image_config *a, int32_t n_a, const struct image_config *b,

@@ -418,6 +418,7 @@ static int carry_out(struct adoption *a)
 	}
 	r->image = image_get(a->kraft.image);
 	r->term = a->kraft.epoch;
+	r->is_adoption = true;
 	snprintf(r->home.cluster_id, sizeof(r->home.cluster_id), "%s", a->dirs[0].whose.cluster_id);
 	return new_quorum_write(a->cli, r);
 }

@@ -107,6 +107,42 @@ TEST(one_leads_alone_with_all_that_was_there)
 	fakefs_fini(&fs);
 }
 
+static int32_t find_adoption_epoch(const struct image *im, int32_t topic)
+{
+	const struct image_partition *p = image_partition(image_topic_at(im, topic), 0);
+
+	return history_find_adoption_epoch(im, p->adoption_epoch, p->leader_epoch);
+}
+
+/* The second topic is created after the adoption, so its epochs begin again. */
+TEST(recoveries_remember_which_partitions_were_adopted)
+{
+	struct fakefs fs;
+	struct recover r;
+	char why[512] = "";
+	int32_t adopted = 0;
+
+	survivor(&fs);
+	EXPECT_OK(recover_open(&fs.env, DIR, &r, why, sizeof(why)));
+	r.is_adoption = true;
+	for (int i = 0; i < 3; i++) {
+		EXPECT_OK(recover_write(&r, why, sizeof(why)));
+		recover_close(&r);
+		EXPECT_OK(recover_open(&fs.env, DIR, &r, why, sizeof(why)));
+		if (i == 0) {
+			struct image_partition p = *image_partition(image_topic_at(r.image, 1), 0);
+
+			adopted = p.leader_epoch;
+			p.leader_epoch = p.adoption_epoch = 0;
+			image_set_partition(r.image, 1, 0, &p);
+		}
+		EXPECT_EQ(find_adoption_epoch(r.image, 0), adopted);
+		EXPECT_EQ(find_adoption_epoch(r.image, 1), -1);
+	}
+	recover_close(&r);
+	fakefs_fini(&fs);
+}
+
 /* The power fails at the n-th call that changes something, for each n. */
 TEST(a_crash_leaves_the_old_quorum_or_the_new_one)
 {

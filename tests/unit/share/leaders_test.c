@@ -226,6 +226,23 @@ TEST(progress_in_the_epochs_of_other_leaders_is_kept)
 	}
 }
 
+/* 0.3.0 left only the steps of the epochs.  Offsets from 4 on are Kafka's, or replaced them. */
+TEST(an_adoption_is_recognised_without_a_record)
+{
+	for (int is_rolled_back = 0; is_rolled_back <= 1; is_rolled_back++) {
+		begin();
+		r.image.controller_epoch = HISTORY_RECOVERY_EPOCHS + 1;
+		append(4);
+		elect(is_rolled_back ? ADOPTED : 2);
+		append(10);
+		elect(ADOPTED + 1);
+		reset_stored(1, 9);
+		r.stored.leader_epoch = 1;
+		EXPECT_Z(complete(send_fetch("ann", 1)), is_rolled_back ? "4-4:1" : "9-9:1");
+		end();
+	}
+}
+
 /* The state is Kafka's, or was stored after the adoption, or the topic was created after it. */
 TEST(a_rollback_is_found_after_an_adoption)
 {
@@ -235,6 +252,21 @@ TEST(a_rollback_is_found_after_an_adoption)
 		begin();
 		adopt();
 		expect_delivery(epochs[i][0], epochs[i][1], epochs[i][0], "4-4:1");
+	}
+}
+
+/* The recovery has saved that the partition was never Kafka's, or when it was adopted. */
+TEST(a_recovery_is_not_taken_for_an_adoption)
+{
+	for (int is_adopted = 0; is_adopted <= 1; is_adopted++) {
+		struct image_partition metadata = { .adoption_epoch = is_adopted ? ADOPTED : -1 };
+
+		begin_behind_cut(&metadata);
+		r.image.history.recovered.highest_epoch = ADOPTED + HISTORY_RECOVERY_EPOCHS;
+		elect(ADOPTED + HISTORY_RECOVERY_EPOCHS);
+		r.stored.leader_epoch = 1;
+		EXPECT_Z(complete(send_fetch("ann", 1)), is_adopted ? "9-9:1" : "4-4:1");
+		end_with_topic();
 	}
 }
 
