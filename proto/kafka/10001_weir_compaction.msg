@@ -1,6 +1,7 @@
 # Weir's own: how far the compaction of this broker's replicas is, and the wish to have it done now.
 # Never advertised. State: 0 at rest, 1 asked for or dirty enough, 2 at work.
 # open_from: where the first transaction that is open begins, and compaction ends.
+# compacted_to: since 0.4.0 also with POLICY_VIOLATION, because the policy may have changed.
 api 10001 WeirCompaction versions 0-0 flexible 0+ advertise none
 request {
 	begin bool

@@ -10,6 +10,7 @@ from adopt import crc32c
 from confluent_kafka import Producer
 from lib import mirror
 from lib.cluster import PATIENCE, expect, expect_eq, main, test, wait_for
+from lib.mirror_groups import read_overrides
 from lib.records import number_lines, produce
 
 
@@ -157,6 +158,24 @@ def compaction_and_a_failover_raise_no_alarm_but_a_missed_tombstone_does():
             return count_records(source, "stale") == 9
         wait_for(has_dropped_tombstone, 60, "the source to remove the tombstone")
         expect_difference(copy, "stale", 4, "a key that has none at the source")
+
+
+@test
+def compaction_under_an_earlier_policy_raises_no_alarm():
+    with mirror.pair() as (source, copy):
+        sides = {"there": source, "here": copy}
+        for topic in sides:
+            source.weir("topics", "create", topic, "-p", "1", "-c", "cleanup.policy=compact")
+            for lines in b"a:1\n", b"a:2\nb:1\n", b"b:2\n":
+                produce(source, topic, "-K", ":", data=lines)
+        mirror.create(copy, source)
+        mirror.wait_caught_up(copy, source, *sides)
+        for topic, side in sides.items():
+            side.weir("topics", "compact", topic)
+            source.weir("configs", "set", f"topics/{topic}", "cleanup.policy=delete")
+        for topic in sides:
+            wait_for(lambda topic=topic: read_overrides(copy, topic)["cleanup.policy"] == "delete", 60, "the policy to follow")
+        expect_eq([(row["result"], row["end"]) for row in verify(copy).values()], [("same", 4)] * 2, "the verdicts")
 
 
 if __name__ == "__main__":

@@ -63,11 +63,15 @@ static void answer(struct query_op *op, struct partition *p)
 						 : KERR_NONE;
 	if (op->error == KERR_NONE && op->in[IN_BEGIN])
 		compacting_want(p);
-	if (op->error != KERR_NONE)
+	if (op->error != KERR_NONE && op->error != KERR_POLICY_VIOLATION)
 		return;
 	facts = mem_alloc(sizeof(*facts));
 	schema_init(&weir_compaction_response_partition_schema, &facts->row);
-	fill(facts, p);
+	facts->row.partition_index = p->number;
+	facts->row.error_code = (int16_t)op->error;
+	facts->row.compacted_to = p->compacted_to;
+	if (op->error == KERR_NONE)
+		fill(facts, p);
 	op->data = facts;
 }
 
@@ -77,8 +81,6 @@ static void fill(struct facts *f, struct partition *p)
 	struct weir_compaction_response_partition *r = &f->row;
 	struct compact_extent extent;
 
-	r->partition_index = p->number;
-	r->compacted_to = p->compacted_to;
 	r->ended_ms = n->ended_ms;
 	r->done_bytes = n->counts.done;
 	r->all_bytes = n->counts.all;

@@ -12,6 +12,7 @@
 #include "controller/cli/mirror/source_cluster.h"
 #include "controller/cli/mirror/source_topics.h"
 #include "controller/cli/mirror/verify_reader.h"
+#include "kafka/weir_compaction.h"
 
 #include <stdio.h>
 
@@ -177,10 +178,52 @@ static bool has_state_changed(struct cli *cli, const struct image_topic *t)
 	return has_changed;
 }
 
+/* Returns how far any replica of the copy has compacted, since replicas copy each other's holes. */
+static int64_t load_compacted_end(struct cli *cli, const struct image_topic *t, int32_t partition)
+{
+	const struct image_ids *isr = &image_partition(t, partition)->isr;
+	struct weir_compaction_request_topic topic = { .name = t->name,
+						       .partitions = &partition,
+						       .n_partitions = 1 };
+	struct weir_compaction_request in = { .topics = &topic, .n_topics = 1 };
+	struct weir_compaction_response out[IMAGE_REPLICAS_MAX];
+	struct cluster_part each[IMAGE_REPLICAS_MAX];
+	struct cluster_parts parts = { .v = each, .n = isr->n };
+	int64_t end = 0;
+
+	for (int32_t i = 0; i < isr->n; i++)
+		each[i] = (struct cluster_part){
+			.broker = isr->v[i],
+			.call = requests_make_call(API_WEIR_COMPACTION, 0, &in, &out[i]),
+		};
+	cluster_send_each(cli, &parts, cli->timeout_ms);
+	for (int32_t i = 0; i < isr->n; i++)
+		if (!each[i].err && out[i].n_topics == 1 && out[i].topics->n_partitions == 1)
+			end = i64_max(end, out[i].topics->partitions->compacted_to);
+	return end;
+}
+
+/* Before a difference counts, the logs are compared again as ones that were once compacted. */
+static struct verify_result compare_logs(struct verify_reader reader[VERIFY_SIDES],
+					 const struct image_topic *t, struct verify_rules rules)
+{
+	struct verify_reader *source = &reader[VERIFY_SOURCE], *copy = &reader[VERIFY_COPY];
+	struct verify_result strict = verify_compare(&source->log, &copy->log, &rules), r;
+
+	if (strict.verdict != VERIFY_DIFFERENT || !strict.may_be_compaction || source->has_skipped)
+		return strict;
+	rules.allows_former_compaction = true;
+	rules.copy_compacted_to = load_compacted_end(&copy->session->cli, t, copy->partition);
+	r = verify_compare(&source->log, &copy->log, &rules);
+	return source->has_skipped && r.verdict == VERIFY_SAME ? strict : r;
+}
+
 /* Records that the source took after the promotion are missing here.  After a reversal its later
- * records are copies of ours instead, which the first of them shows. */
-static void find_late_writes(struct verify_reader reader[VERIFY_SIDES], int64_t copied_end,
-			     bool is_compacted, const char *why, struct verify_result *r)
+ * records are copies of ours instead, which the first of them shows.  `t` is NULL for a topic that
+ * this mirror has not copied. */
+static void find_late_writes(struct verify_reader reader[VERIFY_SIDES], const struct image_topic *t,
+			     int64_t copied_end, bool is_compacted, const char *why,
+			     struct verify_result *r)
 {
 	struct verify_log *source = &reader[VERIFY_SOURCE].log, *copy = &reader[VERIFY_COPY].log;
 	int64_t first = i64_max(copied_end, i64_max(source->start, copy->start));
@@ -192,7 +235,7 @@ static void find_late_writes(struct verify_reader reader[VERIFY_SIDES], int64_t 
 
 	if (source->end <= i64_max(copied_end, source->start))
 		return;
-	later = verify_compare(source, copy, &rules);
+	later = t ? compare_logs(reader, t, rules) : verify_compare(source, copy, &rules);
 	if (later.verdict == VERIFY_SAME && later.end > first)
 		return;
 	r->verdict = later.verdict == VERIFY_FAILED ? VERIFY_FAILED : VERIFY_DIFFERENT;
@@ -221,15 +264,15 @@ static void verify_partition(struct verification *v, const struct image_topic *t
 	reader[VERIFY_SOURCE].on_fetched = on_source_fetched;
 	reader[VERIFY_SOURCE].arg = v;
 	reader[VERIFY_SOURCE].empty_wait_ms = is_compacted ? 0 : v->cli->timeout_ms;
-	r = verify_compare(&reader[VERIFY_SOURCE].log, &reader[VERIFY_COPY].log, &rules);
+	r = compare_logs(reader, t, rules);
 	if (r.verdict == VERIFY_SAME &&
 	    t->mirror->state == WEIR__MIRROR_TOPIC_STATE__MIRROR_PROMOTED)
 		find_late_writes(
-			reader, m->copied_end, is_compacted,
+			reader, t, m->copied_end, is_compacted,
 			"the source has taken records after the promotion, which are missing here",
 			&r);
 	else if (r.verdict == VERIFY_SAME && v->final)
-		find_late_writes(reader, i64_min(r.end, m->copied_end), is_compacted,
+		find_late_writes(reader, t, i64_min(r.end, m->copied_end), is_compacted,
 				 "the source has records that the failover left behind", &r);
 	failed = &v->side[v->side[VERIFY_COPY].has_failed ? VERIFY_COPY : VERIFY_SOURCE];
 	if (r.verdict == VERIFY_FAILED)
@@ -392,7 +435,7 @@ static bool has_last_record(struct verification *v, int32_t partition)
 		verify_reader_init(&reader[side], &v->side[side], partition);
 	if (source->load_bounds(source)) {
 		r.verdict = VERIFY_SAME;
-		find_late_writes(reader, source->end - 1, false, NULL, &r);
+		find_late_writes(reader, NULL, source->end - 1, false, NULL, &r);
 	}
 	for (int side = 0; side < VERIFY_SIDES; side++)
 		verify_reader_fini(&reader[side]);

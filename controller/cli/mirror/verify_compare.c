@@ -114,21 +114,38 @@ static void track_key(struct comparison *c, enum verify_side side, const struct 
 				str_null(r->value) ? VERIFY_NO_VALUE : r->offset);
 }
 
+/* Whether an earlier policy explains that only `side` has the record.  A source does not tell how
+ * far it has compacted, so the comparison of keys must be able to prove the record obsolete. */
+static bool may_have_been_compacted(const struct comparison *c, enum verify_side side,
+				    const struct record *r)
+{
+	if (!c->rules->allows_former_compaction)
+		return false;
+	if (side == VERIFY_SOURCE)
+		return r->offset < c->rules->copy_compacted_to;
+	return !str_null(r->key) || c->log[side]->is_aborted;
+}
+
 /* Compaction never passes the last stable offset, which the side reported with its batches. */
-static bool may_be_compacted(const struct comparison *c, enum verify_side side, int64_t offset)
+static bool may_be_compacted(const struct comparison *c, enum verify_side side,
+			     const struct record *r)
 {
 	const struct verify_tail *tail = c->rules->uncompacted;
 
-	if (tail && offset >= tail->start && c->log[side]->batch.leader_epoch == tail->leader_epoch)
+	if (tail && r->offset >= tail->start &&
+	    c->log[side]->batch.leader_epoch == tail->leader_epoch)
 		return false;
-	return c->rules->is_compacted && offset < c->log[!side]->stable_end;
+	return (c->rules->is_compacted || may_have_been_compacted(c, side, r)) &&
+	       r->offset < c->log[!side]->stable_end;
 }
 
 static enum step take_lone_record(struct comparison *c, enum verify_side side,
 				  const struct record *r)
 {
-	if (!may_be_compacted(c, side, r->offset))
+	if (!may_be_compacted(c, side, r)) {
+		c->result.may_be_compaction = !c->rules->is_compacted;
 		return report(c, r->offset, c->wording->only_on[side]);
+	}
 	track_key(c, side, r);
 	c->result.lone_records++;
 	return c->tracks_keys ? STEP_ON : STEP_NEEDS_KEYS;
@@ -202,6 +219,18 @@ static const char *find_outcome_difference(const struct comparison *c)
 				  : "the transaction is aborted in the copy, but not at the source";
 }
 
+static bool shows_compaction(const struct batch *b)
+{
+	return b->n_records <= b->last_offset_delta || (b->attributes & BATCH_DELETE_HORIZON);
+}
+
+static bool may_be_rewritten(const struct comparison *c, const struct batch *a,
+			     const struct batch *b)
+{
+	return c->rules->is_compacted ||
+	       (c->rules->allows_former_compaction && (shows_compaction(a) || shows_compaction(b)));
+}
+
 static enum step compare_batches(struct comparison *c)
 {
 	const struct batch *a = &c->log[VERIFY_SOURCE]->batch, *b = &c->log[VERIFY_COPY]->batch;
@@ -224,8 +253,10 @@ static enum step compare_batches(struct comparison *c)
 		why = find_header_difference(a, b);
 	else if (a->n_records > 0 && b->n_records > 0 && !(why = find_header_difference(a, b)))
 		why = find_outcome_difference(c);
-	if (!why && !is_equal && !c->rules->is_compacted)
+	if (!why && !is_equal && !may_be_rewritten(c, a, b)) {
 		why = "the batch has the same records, but different bytes";
+		c->result.may_be_compaction = true;
+	}
 	return why ? report(c, first, why) : STEP_ON;
 }
 

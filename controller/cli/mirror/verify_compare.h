@@ -40,6 +40,9 @@ struct verify_tail {
 
 struct verify_rules {
 	bool is_compacted;
+	/* An earlier policy may have compacted the source, and the copy up to an offset. */
+	bool allows_former_compaction;
+	int64_t copy_compacted_to;
 	bool are_replicas;    /* of one partition */
 	bool has_failed_over; /* the copy may end with abort markers of its own */
 	int64_t start, end;   /* only offsets in this range were copied */
@@ -56,6 +59,7 @@ struct verify_result {
 	int64_t lag;          /* offsets of the source beyond the range; 0 after a switch */
 	int64_t offset;       /* of the first difference */
 	const char *why;      /* static text about it */
+	bool may_be_compaction; /* it is of a kind that compaction causes, but the rules forbid */
 };
 
 struct verify_result verify_compare(struct verify_log *source, struct verify_log *copy,

@@ -247,3 +247,25 @@ TEST(compaction_hides_no_lost_value_and_no_missed_tombstone)
 		expect_difference(at, "a key that has none at the source");
 	}
 }
+
+TEST(compaction_under_an_earlier_policy_excuses_only_obsolete_records)
+{
+	for (uint64_t seed = 0; seed < 50; seed++) {
+		begin(seed, true);
+		rules.is_compacted = false;
+		rules.allows_former_compaction = true;
+		rules.copy_compacted_to = RECORDS;
+		compact(&source);
+		compact(&copy);
+		EXPECT_EQ(compare().verdict, VERIFY_SAME);
+	}
+	begin(1, false);
+	rules.allows_former_compaction = true;
+	rules.copy_compacted_to = 3;
+	source.records[200] = copy.records[200] = (struct model_record){ .key = 99, .value = 1 };
+	source.records[200].is_removed = true;
+	expect_difference(200, "a key that has none at the source");
+	EXPECT(is_superseded(&copy, 3, RECORDS));
+	copy.records[3].is_removed = true;
+	expect_difference(3, "the copy lacks a record");
+}
