@@ -87,6 +87,17 @@ def a_dry_run_counts_the_records_that_a_change_would_delete():
 
 
 @test
+def offsets_that_compaction_emptied_do_not_count_as_records_to_delete():
+    with Cluster(brokers=1) as c:
+        for topic, want in ("young", {}), ("old", {"old": 1}):
+            c.create(topic, rf=1, cleanup_policy="compact")
+            write(c, topic, [20])
+            send_ok(producer(c), topic, b"v", 0, key=b"k" if topic == "young" else b"other")
+            c.weir("topics", "compact", topic)
+            expect_eq(dry_run(c, "set", f"topics/{topic}", "cleanup.policy=delete"), want, topic)
+
+
+@test
 def a_terminal_is_asked_and_a_script_is_warned():
     with Cluster(brokers=1, conf={"log.retention.check.interval.ms": 200}) as c:
         for topic in "asked", "yes", "script":

@@ -14,14 +14,15 @@
 #define ASK_MS 5000
 #define UNKNOWN INT64_MIN
 enum { DIRS_VERSION = 2 }; /* enough for the partitions' sizes, and known to Kafka 2.8 */
-enum mark { MARK_START, MARK_END, MARK_KEPT, MARKS }; /* kept: the first record young enough */
+/* first: the first record with a timestamp; kept: the first one that is young enough */
+enum mark { MARK_START, MARK_FIRST, MARK_END, MARK_KEPT, MARKS };
 
 /* A partition whose limits become stricter. */
 struct affected {
 	struct str topic;
 	int32_t number, leader;
 	int64_t retention_ms, retention_bytes; /* the new limit; -1: no stricter than before */
-	bool starts_compacting, stops_tiering;
+	bool is_compacted, starts_compacting, stops_tiering;
 	const struct remote_log *remote; /* NULL: it has no records */
 	int64_t offset[MARKS], size;     /* UNKNOWN until the leader responds */
 };
@@ -146,6 +147,7 @@ static void add_if_affected(struct survey *s, const struct image_topic *t, int32
 					       after->is_deleted, after->retention_ms),
 		.retention_bytes = stricter_limit(before->is_deleted, before->retention_bytes,
 						  after->is_deleted, after->retention_bytes),
+		.is_compacted = before->is_compacted,
 		.starts_compacting = after->is_compacted && !before->is_compacted,
 		.stops_tiering = has_remote && before->remote_storage && !after->remote_storage,
 		.remote = has_remote ? remote : NULL,
@@ -209,10 +211,13 @@ static void load_offsets(struct survey *s, enum mark mark)
 
 	for (const struct affected *a = s->v; a < s->v + s->n; a++) {
 		int64_t time_ms = mark == MARK_END ? LIST_LATEST : LIST_EARLIEST;
+		bool is_needless = mark == MARK_FIRST && !a->is_compacted;
 
 		if (mark == MARK_KEPT && a->retention_ms >= 0 && a->retention_ms < now_ms)
 			time_ms = now_ms - a->retention_ms;
-		dispatch_add_task(s->cli, &tasks, a->topic, a->number, DISPATCH_LEADER, time_ms);
+		dispatch_add_task(s->cli, &tasks, a->topic, a->number,
+				  is_needless ? DISPATCH_SKIP : DISPATCH_LEADER,
+				  mark == MARK_FIRST ? 0 : time_ms);
 	}
 	dispatch_list_offsets(s->cli, &tasks, UP_TO_HIGH_WATERMARK, ASK_MS);
 	for (int i = 0; i < tasks.n; i++)
@@ -291,6 +296,8 @@ static void add_partition(struct topic_loss *to, const struct affected *a)
 		to->n_unchecked++;
 		return;
 	}
+	/* Compaction removes the first records without moving the log start. */
+	start = i64_max(start, a->offset[MARK_FIRST]);
 	if (a->stops_tiering && kept >= 0)
 		kept = i64_max(kept, a->remote->end);
 	if ((all = a->offset[MARK_END] - start) <= 0)
@@ -326,6 +333,7 @@ void config_loss_find(struct cli *cli, struct view *v, const Weir__AlterConfigsR
 	if (s.n == 0)
 		return;
 	load_offsets(&s, MARK_START);
+	load_offsets(&s, MARK_FIRST);
 	load_offsets(&s, MARK_KEPT);
 	load_offsets(&s, MARK_END);
 	load_sizes(&s);
