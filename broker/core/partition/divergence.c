@@ -47,27 +47,51 @@ unsigned divergence_evidence(const struct divergence_facts *f, int64_t offset)
 		       : 0;
 }
 
+static bool is_copied(const struct image_partition *m, int64_t end)
+{
+	return m->mirroring.is_copy ||
+	       (m->mirroring.copied_end > 0 && end <= m->mirroring.copied_end);
+}
+
+/* The epochs of copied records are the source's, and cannot be compared with those of cuts. */
+static int64_t lower_to_cuts(const struct image_partition *m, int32_t epoch, int64_t end)
+{
+	return epoch < 0 || is_copied(m, end) ? end : log_cuts_lower(&m->cuts, epoch, end);
+}
+
+int64_t divergence_find_start(const struct divergence_facts *f, int64_t offset,
+			      int64_t leader_start)
+{
+	if (offset != leader_start)
+		return offset;
+	return lower_to_cuts(f->metadata, epoch_cache_at(f->epochs, offset - 1), offset);
+}
+
 /* A copied record's epoch is the source's, and does not tell when the record arrived here.  A
  * follower that is ahead is then favoured only right after the unverified election. */
 static bool may_have_lost(const struct divergence_facts *f, int32_t follower_epoch)
 {
 	const struct image_partition *m = f->metadata;
-	int64_t copied_end = m->mirroring.copied_end;
 
 	if (follower_epoch >= m->unverified_epoch)
 		return false;
-	if (m->mirroring.is_copy || (copied_end > 0 && f->replica->log_end <= copied_end))
+	if (is_copied(m, f->replica->log_end))
 		return m->leader_epoch == m->unverified_epoch && m->loss_epoch < m->leader_epoch;
 	return follower_epoch >= m->loss_epoch;
 }
 
-/* Logs with the same epoch at an offset are equal up to it, so nothing of the leader's is lost. */
+/* Logs with the same epoch at an offset are equal up to it, so nothing of the leader's is lost.
+ * An empty log has no epoch before its end: only the cuts tell whether the leader has written and
+ * deleted records in place of the follower's. */
 bool divergence_favours_follower(const struct divergence_facts *f, int64_t follower_end,
 				 int32_t follower_epoch)
 {
 	int64_t end = f->replica->log_end;
 	struct epoch_entry ours = epoch_cache_end_of(f->epochs, follower_epoch, end);
 
+	if (epoch_cache_at(f->epochs, end - 1) == EPOCH_NONE &&
+	    lower_to_cuts(f->metadata, follower_epoch, end) < end)
+		return false;
 	return may_have_lost(f, follower_epoch) && follower_end > end &&
 	       ours.epoch == follower_epoch && ours.start_offset == end;
 }

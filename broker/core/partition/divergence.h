@@ -21,6 +21,10 @@ struct divergence_facts {
 int64_t divergence_committed_end(const struct divergence_facts *);
 /* Follower: its evidence (discard_rule.h) for truncating the log at `offset`. */
 unsigned divergence_evidence(const struct divergence_facts *, int64_t offset);
+/* Follower that was told to truncate at `offset`: where the logs begin to differ.  That may be
+ * earlier, because a leader cannot compare the records below its log start. */
+int64_t divergence_find_start(const struct divergence_facts *, int64_t offset,
+			      int64_t leader_start);
 /* Leader: should it resign in favour of a follower whose log ends like this? */
 bool divergence_favours_follower(const struct divergence_facts *, int64_t follower_end,
 				 int32_t follower_epoch);

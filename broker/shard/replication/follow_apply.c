@@ -30,7 +30,7 @@ struct piece { /* batches to be written by one writev */
 
 struct follower_cut {
 	struct discard_cut cut;
-	int64_t high_watermark, leader_high_watermark;
+	int64_t high_watermark, leader_start, leader_high_watermark;
 	uint8_t batch[];
 };
 
@@ -202,7 +202,7 @@ static void end_truncation(struct discard_cut *c, enum err e)
 	struct partition *p = c->change.p;
 
 	if (e == ERR_DENIED)
-		reconcile_report_refusal(p, c->offset, f->leader_high_watermark);
+		reconcile_report_refusal(p, c->offset, f->leader_start, f->leader_high_watermark);
 	if (!e && c->offset < f->high_watermark)
 		log_warn("follow", "truncating below the high watermark",
 			 F_Z("partition", p->dir_name), F_I64("high_watermark", f->high_watermark),
@@ -217,7 +217,7 @@ static void end_truncation(struct discard_cut *c, enum err e)
 	end_cut(c, e);
 }
 
-static enum follow_verdict truncate_at(struct partition *p, int64_t to,
+static enum follow_verdict truncate_at(struct partition *p, int64_t to, int64_t leader_start,
 				       int64_t leader_high_watermark)
 {
 	struct follower_cut *f = mem_alloc(sizeof(*f));
@@ -226,6 +226,7 @@ static enum follow_verdict truncate_at(struct partition *p, int64_t to,
 		.kind = CUT_END, .offset = to, .prepare = gather_evidence, .done = end_truncation
 	};
 	f->high_watermark = p->replica.high_watermark;
+	f->leader_start = leader_start;
 	f->leader_high_watermark = leader_high_watermark;
 	discard_submit_cut(p, &f->cut);
 	return FOLLOW_CUT;
@@ -265,7 +266,7 @@ static enum follow_verdict skip_to_local_start(struct partition *p, int64_t lead
 	if (e && (reconcile_is_in_conflict(p) || keep_waiting_for_store(p, e)))
 		return FOLLOW_REST;
 	if (offset < plog_end(p->log))
-		return truncate_at(p, offset, leader_end);
+		return truncate_at(p, offset, leader_start, leader_end);
 	return restart_log(p, leader_start, e ? uncompared : behind_leader, NULL);
 }
 
@@ -286,7 +287,7 @@ static enum follow_verdict truncate_log(struct partition *p,
 	reconcile_end_offer(p);
 	if (to >= end && epoch_cache_latest(&p->epochs) <= leader_end.epoch)
 		return FOLLOW_REST; /* nothing to truncate: the next fetch will match */
-	return truncate_at(p, to, r->high_watermark);
+	return truncate_at(p, to, r->log_start_offset, r->high_watermark);
 }
 
 /* Otherwise this replica would keep deleted keys, or transactions without an end, for ever. */
@@ -388,7 +389,8 @@ enum follow_verdict follow_fit_range(struct partition *p, int64_t leader_start, 
 	int64_t end = plog_end(p->log);
 
 	if (leader_end < end)
-		return truncate_at(p, leader_end, leader_start < leader_end ? leader_end + 1 : 0);
+		return truncate_at(p, leader_end, leader_start,
+				   leader_start < leader_end ? leader_end + 1 : 0);
 	if (leader_start <= end)
 		return FOLLOW_GO_ON;
 	if (ends_in_store(p, leader_start))

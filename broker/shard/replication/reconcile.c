@@ -171,13 +171,15 @@ int32_t reconcile_fetch_epoch(const struct partition *p)
 	return is_offering ? p->reconcile.offered_epoch : epoch_cache_latest(&p->epochs);
 }
 
-void reconcile_report_refusal(struct partition *p, int64_t offset, int64_t leader_high_watermark)
+void reconcile_report_refusal(struct partition *p, int64_t offset, int64_t leader_start,
+			      int64_t leader_high_watermark)
 {
 	struct divergence_facts f = gather_facts(p);
 	int64_t committed = divergence_committed_end(&f);
 	struct reconcile_call *c;
 
 	MARK(follower_keeps_committed_records);
+	offset = divergence_find_start(&f, offset, leader_start);
 	if (p->reconcile.logged_epoch != p->replica.leader_epoch)
 		log_error("follow",
 			  "the leader lacks committed records: keeping them and reporting to the "

@@ -14,7 +14,8 @@ bool reconcile_offer_log(struct partition *, int64_t offset);
 void reconcile_end_offer(struct partition *);
 int32_t reconcile_fetch_epoch(const struct partition *); /* last_fetched_epoch of its next fetch */
 /* Follower: the gate refused that truncation. */
-void reconcile_report_refusal(struct partition *, int64_t offset, int64_t leader_high_watermark);
+void reconcile_report_refusal(struct partition *, int64_t offset, int64_t leader_start,
+			      int64_t leader_high_watermark);
 /* Follower: must it fetch its log anew?  The argument is the leader's tombstones_removed_to. */
 bool reconcile_missed_tombstones(const struct partition *, int64_t leaders);
 bool reconcile_has_uncompared_tail(const struct partition *, int64_t leader_start); /* the same */

@@ -20,6 +20,12 @@ mutant the_run_marker_is_never_renewed broker/shard/dirs/checkpoints.c \
 by scene/the_last_leader_gives_way_to_a_longer_log
 mutant an_unverified_leader_never_resigns broker/core/partition/divergence.c \
 	's/if \(follower_epoch >= m->unverified_epoch\)/if (true)/'
+by scene/an_emptied_leader_does_not_give_way_over_its_own_records
+mutant an_emptied_leader_forgets_its_records broker/core/partition/divergence.c \
+	's/follower_epoch, end\) < end/follower_epoch, end) < 0/'
+by scene/deleted_records_of_a_leader_still_conflict
+mutant a_conflict_begins_at_the_log_start broker/core/partition/divergence.c \
+	's/if \(offset != leader_start\)/if (offset != leader_start || true)/'
 by scene/two_committed_logs_are_both_kept
 mutant a_conflict_is_decided_without_the_operator controller/core/ctl_divergence.c \
 	's/m->leader_high_watermark > m->offset/false/'

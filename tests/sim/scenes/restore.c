@@ -219,6 +219,51 @@ static void two_committed_logs_are_both_kept(struct stage *s)
 	expect_log(s, Y, "M1 M2");
 }
 
+/* X comes back with M1 only, and deletes all its records; Y has M1 M2 M3. */
+static void restore_and_empty_x(struct stage *s, void (*end_node)(struct stage *, int),
+				const char *record)
+{
+	write_around_a_backup(s, 1);
+	acked(s, "M3", ALL);
+	wait_watermark(s, Y, 3);
+	end_node(s, Z);
+	end_node(s, Y);
+	wait_isr(s, "X");
+	end_node(s, X);
+	restore_x(s, RESTORE_REPLACE);
+	s->topic->is_unclean = s->topic->truth[0].is_unclean = true; /* for the checks only */
+	start_node(s, X);
+	wait_leader(s, X);
+	if (record)
+		acked(s, record, ALL);
+	delete_below(s, end_offset(s, X));
+	start_node(s, Y);
+}
+
+static void an_emptied_leader_gives_way_if_it_wrote_nothing(struct stage *s)
+{
+	restore_and_empty_x(s, kill_node, NULL);
+	wait_leader(s, Y);
+	wait_isr(s, "XY");
+	expect_log(s, X, "M2 M3");
+}
+
+/* Otherwise offset 1 would be N2 for one consumer and M2 for the next. */
+static void an_emptied_leader_does_not_give_way_over_its_own_records(struct stage *s)
+{
+	restore_and_empty_x(s, kill_node, "N2");
+	wait_isr(s, "XY");
+	expect(s, leader(s) == X && end_offset(s, Y) == 2, "Y follows X");
+}
+
+static void deleted_records_of_a_leader_still_conflict(struct stage *s)
+{
+	restore_and_empty_x(s, stop_node, "N2");
+	pass_ms(s, 5000);
+	expect(s, leader(s) == X && decided(s)->has_conflict, "a conflict with Y");
+	expect_log(s, Y, "M1 M2 M3");
+}
+
 const struct scene restore_scenes[] = {
 	{ "a_copy_over_a_stopped_broker_does_not_lead",
 	  a_copy_over_a_stopped_broker_does_not_lead },
@@ -238,5 +283,11 @@ const struct scene restore_scenes[] = {
 	{ "a_leader_gives_way_to_an_epoch_that_it_never_saw",
 	  a_leader_gives_way_to_an_epoch_that_it_never_saw },
 	{ "two_committed_logs_are_both_kept", two_committed_logs_are_both_kept },
+	{ "an_emptied_leader_gives_way_if_it_wrote_nothing",
+	  an_emptied_leader_gives_way_if_it_wrote_nothing },
+	{ "an_emptied_leader_does_not_give_way_over_its_own_records",
+	  an_emptied_leader_does_not_give_way_over_its_own_records },
+	{ "deleted_records_of_a_leader_still_conflict",
+	  deleted_records_of_a_leader_still_conflict },
 	{ NULL, NULL },
 };
