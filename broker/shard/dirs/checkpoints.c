@@ -290,7 +290,11 @@ static void write_work(struct job *job)
 			continue;
 		if (r->digest == r->written || !dirs_check(dirs, c->dir))
 			continue;
-		r->err = checkpoint_write(c->env, dirs->v[c->dir].path, names[k], r->v, r->n);
+		if (k == RECOVERY_POINT || k == HIGH_WATERMARK)
+			r->err = dirs_remove_clean_marker(dirs, c->dir);
+		if (!r->err)
+			r->err = checkpoint_write(c->env, dirs->v[c->dir].path, names[k], r->v,
+						  r->n);
 		r->written = r->err ? 0 : r->digest;
 		if (k == HIGH_WATERMARK && !r->err)
 			dirs_renew_marker(dirs, c->dir);

@@ -230,6 +230,18 @@ void dirs_fail(struct dirs *d, int dir)
 		  F_Z("path", d->v[dir].path));
 }
 
+enum err dirs_remove_clean_marker(struct dirs *d, int dir)
+{
+	struct dir *v = &d->v[dir];
+	enum err e;
+
+	if (!atomic_load(&v->has_clean_marker))
+		return ERR_OK;
+	if (!(e = clean_marker_remove(d->env, v->path)))
+		atomic_store(&v->has_clean_marker, false);
+	return e;
+}
+
 /* A failure may come in between, and must have the last word. */
 static enum err write_marker(struct dirs *d, int dir, int64_t broker_epoch)
 {
@@ -238,7 +250,8 @@ static enum err write_marker(struct dirs *d, int dir, int64_t broker_epoch)
 
 	if (atomic_load(&v->marker_revocation.is_wanted))
 		return ERR_OK;
-	e = run_marker_write(d->env, v->path, broker_epoch);
+	if (!(e = dirs_remove_clean_marker(d, dir)))
+		e = run_marker_write(d->env, v->path, broker_epoch);
 	return atomic_load(&v->marker_revocation.is_wanted) ? run_marker_revoke(d->env, v->path)
 							    : e;
 }
@@ -288,9 +301,8 @@ void dirs_retry_markers(struct dirs *d, int dir)
 {
 	struct dir *v = &d->v[dir];
 
-	if (atomic_load(&v->has_clean_marker) && clean_marker_remove(d->env, v->path) == ERR_OK)
-		atomic_store(&v->has_clean_marker, false);
-	if (atomic_load(&v->lacks_run_marker) && atomic_load(&v->free_bytes) > 0 &&
+	if (dirs_remove_clean_marker(d, dir) == ERR_OK && atomic_load(&v->lacks_run_marker) &&
+	    atomic_load(&v->free_bytes) > 0 &&
 	    write_marker(d, dir, atomic_load(&d->broker_epoch)) == ERR_OK)
 		atomic_store(&v->lacks_run_marker, false);
 }

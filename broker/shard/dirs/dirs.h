@@ -140,6 +140,9 @@ bool dirs_is_full(const struct dirs *, int dir); /* short of space (space.h); an
 bool dirs_is_exhausted(const struct dirs *, int dir); /* its reserve is used up too; any thread */
 bool dirs_is_filling(const struct dirs *, int dir); /* full, or so nearly that health warns */
 bool dirs_set_full(struct dirs *, int dir, bool is_full); /* true: that is a change */
+/* Removes the clean-shutdown marker if the disk was too full for that at the start; blocks.  Beside
+ * that marker, a newer run marker or recovery point would make the directory look like a copy. */
+must_check enum err dirs_remove_clean_marker(struct dirs *, int dir);
 /* Retries the changes of markers that lacked space or a descriptor; blocks. */
 void dirs_retry_markers(struct dirs *, int dir);
 /* Under which nothing was lost, in no directory; -1: something may be missing. */

@@ -224,6 +224,27 @@ static void a_trim_meets_a_clean_marker_that_cannot_be_removed(struct stage *s)
 	expect_log(s, X, "M2");
 }
 
+/* Space returns before the registration, and the kill comes before the broker measures it. */
+static void a_clean_marker_that_stayed_is_no_sign_of_a_copy(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1 });
+	acked(s, "M1", ALL);
+	acked(s, "M2", ALL);
+	delete_below(s, 1);
+	stop_node(s, X);
+	fill(s, "X", FILL_FROZEN);
+	pause_node(s, CONTROLLER);
+	start_node(s, X);
+	pass_ms(s, 100);
+	fill(s, "X", FILL_NONE);
+	resume_node(s, CONTROLLER);
+	wait_leader(s, X);
+	kill_node(s, X);
+	start_node(s, X);
+	wait_leader(s, X);
+	expect_log(s, X, "M2");
+}
+
 static void restart_full(struct stage *s, enum disk_fill how, void (*end)(struct stage *, int))
 {
 	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1 });
@@ -286,6 +307,8 @@ const struct scene full_disk_scenes[] = {
 	{ "a_trim_works_on_a_full_copying_disk", a_trim_works_on_a_full_copying_disk },
 	{ "a_trim_meets_a_clean_marker_that_cannot_be_removed",
 	  a_trim_meets_a_clean_marker_that_cannot_be_removed },
+	{ "a_clean_marker_that_stayed_is_no_sign_of_a_copy",
+	  a_clean_marker_that_stayed_is_no_sign_of_a_copy },
 	{ "a_killed_broker_serves_from_a_full_copying_disk",
 	  a_killed_broker_serves_from_a_full_copying_disk },
 	{ "a_stopped_broker_serves_from_a_disk_that_cannot_unlink",
