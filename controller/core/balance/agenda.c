@@ -262,6 +262,22 @@ static void begin_task(struct selection *s, const struct balance_move *m, int32_
 	count_task(s, &t);
 }
 
+/* The halves of a swap are neighbours in the plan, and go in opposite directions. */
+static bool opens_swap(const struct balance_agenda *g, const struct balance_move *m)
+{
+	int32_t at = (int32_t)(m - g->plan.moves);
+
+	for (int32_t i = at > 0 ? at - 1 : 1; i <= at + 1 && i < g->plan.n_moves; i += 2) {
+		const struct balance_move *other = &g->plan.moves[i];
+
+		if (!g->is_begun[i] && other->goal == m->goal && other->from == m->to &&
+		    other->to == m->from &&
+		    (m->kind != BALANCE_MOVE_DISK || other->from_disk == m->to_disk))
+			return true;
+	}
+	return false;
+}
+
 static void begin_move(struct selection *s, const struct balance_move *m, int32_t source,
 		       bool is_repair)
 {
@@ -305,6 +321,8 @@ static void begin_move(struct selection *s, const struct balance_move *m, int32_
 		order.to_path = target->disks[m->to_disk].path;
 	}
 	balance_add_order(s->orders, order);
+	if (d >= 0 && opens_swap(g, m))
+		damper_note_swap(&x->dampers[d]);
 	if (d >= 0)
 		damper_note_move(&x->dampers[d], d == BALANCE_DAMP_BYTES ? BYTES_BUDGET : 1,
 				 s->facts->now_ms, get_shortest_rest_ms(s->facts));

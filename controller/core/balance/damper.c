@@ -7,6 +7,7 @@
 static void end_series(struct balance_damper *d, int64_t now_ms, int64_t shortest_ms)
 {
 	d->budget = d->n_plans = 0;
+	d->is_extended = false;
 	d->rest_ms = i64_min(i64_max(2 * d->rest_ms, shortest_ms), LONGEST_REST * shortest_ms);
 	d->rest_until_ms = now_ms + d->rest_ms;
 }
@@ -24,6 +25,14 @@ bool damper_allows_move(const struct balance_damper *d, bool is_requested, int64
 {
 	return d->budget > 0 ||
 	       (now_ms >= d->rest_until_ms && (is_requested || d->n_plans >= PLANS_IN_A_ROW));
+}
+
+void damper_note_swap(struct balance_damper *d)
+{
+	if (d->budget == 1 && !d->is_extended) {
+		d->budget++;
+		d->is_extended = true;
+	}
 }
 
 void damper_note_move(struct balance_damper *d, int32_t factor, int64_t now_ms, int64_t shortest_ms)

@@ -10,6 +10,7 @@ struct balance_damper {
 	int32_t n_plans;  /* in a row that wanted moves */
 	int32_t n_wanted; /* moves of the last plan */
 	int32_t budget;   /* moves that the running series may still begin; 0: none runs */
+	bool is_extended; /* by the second half of a swap */
 	int64_t rest_ms, rest_until_ms;
 };
 
@@ -18,5 +19,8 @@ void damper_note_plan(struct balance_damper *, int32_t n_wanted, bool is_busy, i
 		      int64_t shortest_ms);
 /* is_requested: an operator wants the plan now, so one plan is enough. */
 bool damper_allows_move(const struct balance_damper *, bool is_requested, int64_t now_ms);
+/* The next move is half of a swap.  A series that ended with it would leave more imbalance than it
+ * found, and the next series would undo it.  So the budget grows by one, once per series. */
+void damper_note_swap(struct balance_damper *);
 /* A series that begins with this move gets `factor` times the last plan's moves as its budget. */
 void damper_note_move(struct balance_damper *, int32_t factor, int64_t now_ms, int64_t shortest_ms);

@@ -713,6 +713,18 @@ TEST(an_imbalance_that_always_returns_causes_ever_fewer_moves)
 	EXPECT(n_moves >= 5 * 10 && n_moves <= 5 * 18);
 }
 
+TEST(a_series_completes_its_last_swap_and_still_ends)
+{
+	struct balance_damper d = { .budget = 1 };
+	int n_moves = 0;
+
+	for (; damper_allows_move(&d, true, 0) && n_moves < 10; n_moves++) {
+		damper_note_swap(&d);
+		damper_note_move(&d, 2, 0, MINUTE_MS);
+	}
+	EXPECT_EQ(n_moves, 2);
+}
+
 TEST(assumed_brokers_get_free_ids_and_the_median_capacity)
 {
 	Weir__AddedBroker any = WEIR__ADDED_BROKER__INIT, named = WEIR__ADDED_BROKER__INIT;
