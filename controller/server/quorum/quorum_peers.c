@@ -640,7 +640,11 @@ static void send_one(struct quorum *q, const struct raft_msg *msg)
 				       way[i].is_dialled ? &request.base : &response.base);
 		}
 	}
-	arena_reset(&q->scratch);
+	if (msg->kind ==
+	    RAFT_SNAPSHOT) /* a reset would keep a large chunk for all later messages */
+		arena_fini(&q->scratch);
+	else
+		arena_reset(&q->scratch);
 }
 
 /* False: what it speaks of is not here any more. */
