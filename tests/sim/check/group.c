@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "broker/coord/coord.h"
+#include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
 #include "tests/sim/check/rules.h"
 
@@ -17,6 +18,7 @@ struct sim_group *sim_group_new(struct cluster *c, bool is_cooperative, bool is_
 	g->is_next = is_next;
 	memset(&g->asked, -1, sizeof(g->asked));
 	memset(&g->committed, -1, sizeof(g->committed));
+	memset(&g->before_cut, -1, sizeof(g->before_cut));
 	c->group[c->n_groups++] = g;
 	return g;
 }
@@ -85,11 +87,50 @@ static bool is_lasting(const struct sim_topic *t)
 	return !t->is_unclean && !t->may_go;
 }
 
-void sim_group_commits(struct sim_group *g, const struct offsets_said *said)
+/* Not cluster_decided, which knows no partitions while no controller is active. */
+static const struct image_partition *find_partition(const struct image *image,
+						    const struct sim_topic *t, int i)
 {
-	for (int t = 0; t < SIM_TOPICS_MAX; t++)
-		for (int i = 0; i < SIM_PARTITIONS_MAX; i++)
-			g->asked.v[t][i] = i64_max(g->asked.v[t][i], said->v[t][i]);
+	static const struct image_partition none;
+	const struct image_topic *topic = image ? image_topic_by_id(image, t->id) : NULL;
+	const struct image_partition *p = topic ? image_partition(topic, i) : NULL;
+
+	return p ? p : &none;
+}
+
+/* Markers are written, and read, while the partition recovers and its cut is not yet recorded. */
+static bool may_miss_cut(const struct image_partition *known, const struct image_partition *decided)
+{
+	return decided->is_recovering ||
+	       log_cuts_get_epoch(&known->cuts) < log_cuts_get_epoch(&decided->cuts);
+}
+
+void sim_group_commits(struct sim_group *g, int coordinator, const struct offsets_said *said)
+{
+	const struct cluster *c = g->cluster;
+	const struct partition *home = sim_coordinator_partition(c, g->name, coordinator);
+	const struct image *known = home ? home->shard->image : NULL;
+
+	for (int t = 0; t < c->n_topics; t++)
+		for (int i = 0; i < SIM_PARTITIONS_MAX; i++) {
+			int64_t offset = said->v[t][i];
+
+			g->asked.v[t][i] = i64_max(g->asked.v[t][i], offset);
+			if (may_miss_cut(find_partition(known, &c->topic[t], i),
+					 find_partition(c->decided, &c->topic[t], i)))
+				g->before_cut.v[t][i] = i64_max(g->before_cut.v[t][i], offset);
+		}
+}
+
+/* The election of the last leader records a cut even if it loses nothing.  Members commit without a
+ * leader epoch, so a coordinator whose metadata is late takes a commit for one before that cut. */
+int64_t sim_group_lower_offset(const struct sim_group *g, int t, int i, int64_t offset)
+{
+	const struct sim_topic *topic = &g->cluster->topic[t];
+
+	if (!topic->is_unclean && offset > g->before_cut.v[t][i])
+		return offset;
+	return log_cuts_lower(&find_partition(g->cluster->decided, topic, i)->cuts, 0, offset);
 }
 
 void sim_group_committed(struct sim_group *g, int t, int i, int64_t offset)
@@ -104,7 +145,7 @@ void sim_group_fetched(struct sim_group *g, int t, int i, int64_t floor, int64_t
 
 	if (!is_lasting(topic))
 		floor = -1;
-	if (offset < floor)
+	if (offset < sim_group_lower_offset(g, t, i, floor))
 		rule_broken(50, "%s: %s-%d is committed up to %lld, a coordinator says %lld",
 			    g->name, topic->name, i, (long long)floor, (long long)offset);
 	if (offset > g->asked.v[t][i])

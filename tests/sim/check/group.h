@@ -21,6 +21,7 @@ struct sim_group {
 	struct offsets_said {
 		int64_t v[SIM_TOPICS_MAX][SIM_PARTITIONS_MAX]; /* -1: none */
 	} asked, committed;
+	struct offsets_said before_cut; /* sent to a coordinator that may not have known a cut */
 };
 
 struct sim_group *sim_group_new(struct cluster *, bool is_cooperative, bool is_next);
@@ -42,7 +43,9 @@ bool sim_group_has_moved(const struct sim_group *, int member, int32_t generatio
 void sim_group_accepted(const struct sim_group *, int32_t generation, int32_t newest,
 			const char *what);
 /* 50, 59 */
-void sim_group_commits(struct sim_group *, const struct offsets_said *);
+void sim_group_commits(struct sim_group *, int coordinator, const struct offsets_said *);
+/* The lowest position to which the log's cuts may lower that committed offset. */
+int64_t sim_group_lower_offset(const struct sim_group *, int topic, int partition, int64_t offset);
 void sim_group_committed(struct sim_group *, int topic, int partition, int64_t offset);
 void sim_group_fetched(struct sim_group *, int topic, int partition, int64_t floor,
 		       int64_t offset);

@@ -495,9 +495,11 @@ static bool break_dir_of(struct strike *k)
 
 static bool evict_it(struct strike *k)
 {
-	if (!k->node->is_controller && disk_has_lost(k->machine->disk) &&
-	    !nemesis_may_lose(k->nemesis, k->node))
+	bool is_loss = !k->node->is_controller && disk_has_lost(k->machine->disk);
+
+	if (is_loss && !nemesis_may_lose(k->nemesis, k->node))
 		return false;
+	k->machine->losses += is_loss; /* a sync may have failed after the last check of its log */
 	disk_evict(k->machine->disk);
 	return true;
 }

@@ -9,6 +9,7 @@
 #include "controller/server/balancer/balancer_priv.h"
 #include "kafka/incremental_alter_configs.h"
 #include "tests/sim/check/rules.h"
+#include "tests/sim/fuzz.h"
 #include "tests/sim/world/disk.h"
 
 #define SECOND INT64_C(1000000)
@@ -19,6 +20,7 @@
 #define WHY_BYTES 300
 #define DISK_BYTES (INT64_C(256) << 20)
 #define PLAN_AGE_MS_MAX 3000
+#define SESSIONLESS_STALL_MS_MIN 3000
 #define REST_US (6 * SECOND) /* longer than the intervals of forecasts and preferred elections */
 
 static const struct {
@@ -114,6 +116,17 @@ static void on_start(void *configurer, void *unused)
 	send_configs(configurer);
 }
 
+/* Without a fetch session, each step of a new replica waits for the end of a long poll.  The manual
+ * asks for a stall time well above that. */
+static int64_t get_stall_ms_min(const struct swarm *s)
+{
+	for (int i = 0; fuzz_at(s, "broker", i); i++)
+		if (str_has_prefix(str_of(fuzz_at(s, "broker", i)),
+				   STR("max.incremental.fetch.session.cache.slots=")))
+			return SESSIONLESS_STALL_MS_MIN;
+	return 0;
+}
+
 void balancing_begin(const struct swarm *s, struct cluster *c)
 {
 	static struct configurer o;
@@ -125,8 +138,11 @@ void balancing_begin(const struct swarm *s, struct cluster *c)
 	o = (struct configurer){ .client = c->client[0] };
 	for (size_t i = 0; i < ARRAY_LEN(settings); i++) {
 		uint64_t choice = prng_below(&prng, ARRAY_LEN(settings[i].choices));
+		int64_t value = settings[i].choices[choice];
 
-		snprintf(o.values[i], VALUE_BYTES, "%lld", (long long)settings[i].choices[choice]);
+		if (strcmp(settings[i].name, "balancer.move.stall.ms") == 0)
+			value = i64_max(value, get_stall_ms_min(s));
+		snprintf(o.values[i], VALUE_BYTES, "%lld", (long long)value);
 		story_tell(c->world, "---- %s=%s ----", settings[i].name, o.values[i]);
 	}
 	timer_init(&o.retry, send_configs, &o);

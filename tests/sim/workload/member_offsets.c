@@ -93,15 +93,10 @@ static struct str metadata(const struct member *m, int64_t offset)
 }
 
 /* An unclean election lowers a committed offset to its cut, and leaves the metadata as it was. */
-static bool is_lowered_to_cut(const struct cluster *c, int t, int32_t i, int64_t committed,
+static bool is_lowered_to_cut(const struct sim_group *g, int t, int32_t i, int64_t committed,
 			      int64_t offset)
 {
-	/* Not cluster_decided, which knows no cuts while no controller is active. */
-	const struct image_topic *topic = image_topic_by_id(c->decided, c->topic[t].id);
-	const struct image_partition *p = topic ? image_partition(topic, i) : NULL;
-
-	return c->topic[t].is_unclean && p && offset < committed &&
-	       offset >= log_cuts_lower(&p->cuts, 0, committed);
+	return offset < committed && offset >= sim_group_lower_offset(g, t, i, committed);
 }
 
 static bool begin_at(struct member *m, int t, int32_t i, int64_t offset, struct str said,
@@ -113,9 +108,8 @@ static bool begin_at(struct member *m, int t, int32_t i, int64_t offset, struct 
 
 	if (code != KERR_NONE)
 		return false;
-	if (offset >= 0 &&
-	    (!str_cut(&said, ' ', &first) || parse_i64(first, &n) ||
-	     (n != offset && !is_lowered_to_cut(m->o.group->cluster, t, i, n, offset))))
+	if (offset >= 0 && (!str_cut(&said, ' ', &first) || parse_i64(first, &n) ||
+			    (n != offset && !is_lowered_to_cut(m->o.group, t, i, n, offset))))
 		rule_broken(50, "%s: with offset %lld comes what was said of %lld",
 			    m->o.group->name, (long long)offset, (long long)n);
 	sim_group_fetched(m->o.group, t, i, m->fetching.floor.v[t][i], offset);
@@ -213,7 +207,7 @@ void member_commit(struct member *m)
 	}
 	m->committing.is_on = q.n_topics > 0;
 	if (q.n_topics > 0) {
-		sim_group_commits(m->o.group, &m->committing.to);
+		sim_group_commits(m->o.group, m->coordinator, &m->committing.to);
 		client_ask(&m->consumer.client, m->coordinator + SIM_BROKERS_MAX, API_OFFSET_COMMIT,
 			   member_version(m,
 					  m->speech == &member_next ? COMMIT_VERSION_MIN_NEXT
