@@ -10,6 +10,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from adopt import crc32c
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 from lib.clients import producer, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
@@ -152,6 +153,39 @@ def a_coordinator_loads_its_partition_after_the_repair():
             consumer = connect()
             expect_eq(consumer.committed([TopicPartition("t", 0)], timeout=30)[0].offset, 99, "the committed offset")
             consumer.close()
+
+
+@test
+def lists_name_a_coordinator_that_cannot_load():
+    def toggle_gzip(topic):
+        """With a valid checksum, so that the coordinator fails instead of waiting for a repair."""
+        path = pathlib.Path(min(glob.glob(c.log_dir(1, topic) + "/*.log")))
+        data = bytearray(path.read_bytes())
+        data[22] ^= 1
+        struct.pack_into(">I", data, 17, crc32c(data[21:12 + struct.unpack_from(">i", data, 8)[0]]))
+        path.write_bytes(data)
+
+    def refuses(noun, kind):
+        done = c.weir(noun, "list", "--timeout", "1", check=False)
+        return done.returncode == 4 and f"error: the {kind} coordinator on broker 1 is not available (COORDINATOR_NOT_AVAILABLE)" in done.stderr
+
+    topics = {"__consumer_offsets": ("groups", "group"), "__transaction_state": ("txn", "transaction")}
+    with Cluster(brokers=1, conf={"offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}) as c:
+        c.create("t", rf=1)
+        consumer = Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g", "enable.auto.commit": False})
+        consumer.commit(offsets=[TopicPartition("t", 0, 0)], asynchronous=False)
+        consumer.close()
+        producer(c, **{"transactional.id": "x"}).init_transactions(30)
+        c.weir("local", "down")
+        for topic in topics:
+            toggle_gzip(topic)
+        c.weir("local", "up", check=False)
+        for noun, kind in topics.values():
+            wait_for(lambda: refuses(noun, kind), 30, f"weir {noun} list to name the coordinator")
+        c.weir("local", "down")
+        for topic in topics:    # the cluster's last check of all files would report the damage
+            toggle_gzip(topic)
+        start(c)
 
 
 @test

@@ -39,6 +39,7 @@ struct cluster_part {
 	/* ERR_NOT_FOUND: no address; ERR_REFUSED: nothing listens, or --saved without `to`. */
 	enum err err;
 	const char *problem; /* with err: "host:port: cause" */
+	int16_t refusal;     /* with ERR_INVALID: the error code that failed a listing */
 	bool is_rejected;    /* by TLS or SASL, so that a retry cannot help */
 	bool is_sent;        /* it may have taken effect */
 	bool is_routed;      /* `to` was looked up, and will be if the part is sent again */

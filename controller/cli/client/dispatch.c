@@ -200,7 +200,7 @@ struct cluster_parts dispatch_to_coordinators(struct cli *cli, struct kafka_call
 		while (dispatch_is_coordinator_moving(get_outcome(p)) &&
 		       cluster_await_retry(call.key, get_outcome(p), deadline_ms))
 			p->err = cluster_request(cli, p->broker, p->call, timeout_ms);
-		if (!p->err && get_outcome(p))
+		if (!p->err && (p->refusal = (int16_t)get_outcome(p)))
 			p->err = ERR_INVALID;
 		all.n_failed += p->err != ERR_OK;
 	}

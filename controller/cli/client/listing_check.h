@@ -9,11 +9,12 @@
 struct listing_check {
 	struct cli *cli;
 	const struct image *image;
+	enum coordinator_kind kind;
 	const char *topic_name;
 	const struct image_topic *topic; /* NULL: hidden, or not created yet */
 	struct cluster_parts before;     /* each broker's Metadata */
 	int64_t deadline_ms;
-	const char *missing; /* the result: "broker 2 does not respond", or NULL if complete */
+	const char *missing; /* the cause, such as "broker 2 does not respond"; NULL if complete */
 };
 
 /* Call it before the listing is requested. */

@@ -43,6 +43,7 @@ static void describe_listed(struct cli *cli, struct cluster_part *part, int64_t 
 			continue; /* it has expired since */
 		if (t->error_code && txn_find(cli, cli_z(cli, t->transactional_id), &moved, &t)) {
 			part->err = ERR_INVALID;
+			part->refusal = out.transaction_states[i].error_code;
 			break;
 		}
 		l->v = cli_grow_array(cli, l->v, l->n, sizeof(*l->v));
