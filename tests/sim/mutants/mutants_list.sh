@@ -93,14 +93,14 @@ mutant who_follows_may_hold_something_still broker/shard/replication/succession.
 mutant truncates_to_its_hw_KIP_101 broker/shard/replication/follow_apply.c \
 	's/epoch_cache_truncation_point\(&p->epochs, leader_end, p->replica\.high_watermark,\s*end\);/i64_min(p->replica.high_watermark, end);/'
 mutant follower_never_truncates broker/shard/replication/follow_apply.c \
-	's/return truncate_at\(p, to, r->high_watermark\);/return FOLLOW_GO_ON;/'
+	's/return truncate_at\(p, to, r->log_start_offset, r->high_watermark\);/return FOLLOW_GO_ON;/'
 mutant follower_is_never_told_to_truncate broker/shard/serve/read.c \
 	's/\t\top->diverging = end;/\t\t;/'
 mutant last_fetched_epoch_is_forgotten_KAFKA_15510 broker/shard/replication/follow_request.c \
 	's/reconcile_fetch_epoch\(p\);/EPOCH_NONE;/'
 by scene/what_is_left_after_a_cut_is_not_committed_by_it
 mutant hw_before_truncation_KAFKA_14704 broker/shard/replication/follow_apply.c \
-	's/(\treturn truncate_at\(p, to, r->high_watermark\);)/\tpartition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED, .now_ms = env_mono_ms(p->shard->env), .appended = { plog_end(p->log), INT64_MAX \/ 2, 0 } });\n$1/'
+	's/(\treturn truncate_at\(p, to, r->log_start_offset, r->high_watermark\);)/\tpartition_step(p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED, .now_ms = env_mono_ms(p->shard->env), .appended = { plog_end(p->log), INT64_MAX \/ 2, 0 } });\n$1/'
 by scene/histories_with_epochs_in_turns
 mutant fast_failover_KAFKA_6361 broker/core/partition/epoch_cache.c \
 	's/(KIP_279\);\n\t\treturn i64_min\()ours\.start_offset/$1leader_end.start_offset/'
