@@ -640,8 +640,8 @@ static void send_one(struct quorum *q, const struct raft_msg *msg)
 				       way[i].is_dialled ? &request.base : &response.base);
 		}
 	}
-	if (msg->kind ==
-	    RAFT_SNAPSHOT) /* a reset would keep a large chunk for all later messages */
+	/* A reset would keep a snapshot's large chunk for all later messages. */
+	if (msg->kind == RAFT_SNAPSHOT)
 		arena_fini(&q->scratch);
 	else
 		arena_reset(&q->scratch);
