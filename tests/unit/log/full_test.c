@@ -52,6 +52,28 @@ TEST(a_log_is_served_after_a_kill_whatever_the_disk_refuses)
 	}
 }
 
+/* After a failed sync the kernel takes the bytes for written, so another sync alone saves none. */
+TEST(a_rewrite_that_lacked_space_precedes_the_next_flush)
+{
+	struct plog_flush *flush;
+	struct kit k;
+
+	open_with_records(&k, 1);
+	kit_crash(&k);
+	k.fs.full_kinds = COPYING;
+	k.o.recovery_point = 0;
+	k.o.is_unsure = true;
+	EXPECT_OK(kit_open(&k));
+	k.fs.full_kinds = 0;
+	k.fs.writes = k.fs.read_bytes = 0;
+	flush = plog_flush_begin(k.l);
+	ASSERT(flush);
+	EXPECT(k.fs.read_bytes >= plog_bytes(k.l) && k.fs.writes >= plog_segments(k.l));
+	plog_flush_work(flush);
+	EXPECT_OK(plog_flush_end(k.l, flush));
+	kit_fini(&k);
+}
+
 TEST(a_torn_append_that_cannot_be_truncated_is_truncated_later)
 {
 	for (uint64_t seed = 0; seed < 30 && !test_failed(); seed++) {
