@@ -8,6 +8,7 @@
 # 103: below this offset tombstones may have been removed (broker/core/partition/divergence.h).
 # 104: the leader may stream records to this follower (broker/shard/replication/stream.h); 0: it may not.
 # 105: the follower only wants to know whether it is behind (broker/shard/replication/follow.h).
+# 106: the follower is in neither the ISR nor the ELR; only if its log ends at the log start (broker/shard/replication/reconcile.h).
 api 1 Fetch versions 4-18 flexible 12+
 request {
 	cluster_id str? 12+ = null tag 0
@@ -84,6 +85,7 @@ response {
 			has_holes bool 12+ tag 101
 			uses_reserve bool 12+ tag 102
 			tombstones_removed_to i64 12+ tag 103
+			is_ineligible bool 12+ tag 106
 			preferred_read_replica i32 11+ = -1
 			records records?
 		}

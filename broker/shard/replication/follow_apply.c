@@ -69,7 +69,7 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 		return refused(p, r->error_code);
 	if (r->diverging_epoch.end_offset >= 0 || r->diverging_epoch.epoch >= 0)
 		return truncate_log(p, r);
-	if (reconcile_has_uncompared_tail(p, r->log_start_offset))
+	if (reconcile_has_uncompared_tail(p, r->log_start_offset, r->is_ineligible))
 		return restart_log(p, r->log_start_offset, behind_leader, NULL);
 	p->reconcile.checkpointed_high_watermark = 0;
 	p->reconcile.expired_to = i64_max(p->reconcile.expired_to, r->tombstones_removed_to);

@@ -213,14 +213,28 @@ bool reconcile_missed_tombstones(const struct partition *p, int64_t leaders)
  * last ones may never have been committed, and a restart could bring them back above the log start.
  * The leader's log start cannot pass such records of a replica in the ISR or the ELR.  Such a
  * replica may be elected at any time, so it must not forget its producers. */
-bool reconcile_has_uncompared_tail(const struct partition *p, int64_t leader_start)
+bool reconcile_has_uncompared_tail(const struct partition *p, int64_t leader_start,
+				   bool is_ineligible)
 {
 	const struct replica *r = &p->replica;
 
 	return leader_start == r->log_end && r->high_watermark < r->log_end &&
 	       epoch_cache_latest(&p->epochs) < r->leader_epoch &&
-	       !(r->isr & replica_mask_of(r, &r->self, 1)) &&
-	       !image_ids_has(&gather_facts(p).metadata->elr, r->self);
+	       (is_ineligible || (!(r->isr & replica_mask_of(r, &r->self, 1)) &&
+				  !image_ids_has(&gather_facts(p).metadata->elr, r->self)));
+}
+
+/* The leader learns a new ISR before its metadata has the new ELR, which is empty if the ISR is
+ * large enough. */
+bool reconcile_is_ineligible(const struct partition *p, int32_t follower)
+{
+	const struct image_partition *m = gather_facts(p).metadata;
+	const struct replica *r = &p->replica;
+
+	if (replica_maximal_isr(r) & replica_mask_of(r, &follower, 1))
+		return false;
+	return m->partition_epoch >= r->partition_epoch ? !image_ids_has(&m->elr, follower)
+							: replica_isr_count(r) >= r->min_isr;
 }
 
 /* The comparison empties the follower's log, so a replica that may be elected is spared it unless

@@ -18,7 +18,11 @@ void reconcile_report_refusal(struct partition *, int64_t offset, int64_t leader
 			      int64_t leader_high_watermark);
 /* Follower: must it fetch its log anew?  The argument is the leader's tombstones_removed_to. */
 bool reconcile_missed_tombstones(const struct partition *, int64_t leaders);
-bool reconcile_has_uncompared_tail(const struct partition *, int64_t leader_start); /* the same */
+/* The same.  is_ineligible: the leader says so of this replica, whose own metadata may be late. */
+bool reconcile_has_uncompared_tail(const struct partition *, int64_t leader_start,
+				   bool is_ineligible);
+/* Leader: is the follower known to be in neither the ISR nor the ELR? */
+bool reconcile_is_ineligible(const struct partition *, int32_t follower);
 /* Process end. */
 void reconcile_free(struct partition *);
 /* Leader, for a follower's fetch that diverges.  True: the follower must not truncate. */

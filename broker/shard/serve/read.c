@@ -199,6 +199,9 @@ static void tell_offsets(const struct read_call *c, struct read_op *op, const st
 	op->high_watermark = p->replica.high_watermark;
 	op->last_stable = partition_last_stable(p);
 	op->log_start = get_start(c, p);
+	op->is_ineligible = c->replica >= 0 && op->offset == op->log_start &&
+			    op->offset > op->log_start_of_follower &&
+			    reconcile_is_ineligible(p, c->replica);
 }
 
 static void tell_divergence(const struct read_call *c, struct read_op *op, struct partition *p)

@@ -463,6 +463,9 @@ mutant a_copy_with_gaps_mends broker/log/check/repair.c \
 by scene/a_diverged_log_ends_at_the_leaders_start
 mutant an_uncompared_tail_stays broker/shard/replication/reconcile.c \
 	's/return leader_start == r->log_end &&/return false &&/'
+by scene/late_metadata_hides_no_diverged_log
+mutant a_follower_trusts_its_late_metadata broker/shard/replication/reconcile.c \
+	's/\(is_ineligible \|\|/((is_ineligible \&\& false) ||/'
 by scene/a_slow_scrub_is_overtaken_by_compaction
 mutant compacted_is_rotten broker/shard/tasks/scrub_run.c 's/ \|\| is_outdated\(r\)//'
 by e2e/compaction.py:stop_no_reader

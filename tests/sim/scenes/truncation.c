@@ -252,6 +252,34 @@ static void a_diverged_log_ends_at_the_leaders_start(struct stage *s)
 	expect_everywhere(s, "M4");
 }
 
+/* The same, but Z's metadata still has Z in the ISR, whose records could not differ. */
+static void late_metadata_hides_no_diverged_log(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .min_isr = 1 });
+	acked(s, "M1", ALL);
+	wait_whole(s);
+	cut_off(s, X, Y);
+	cut_off(s, Y, Z);
+	acked_by(s, "S1", 1, X);
+	acked_by(s, "S2", 1, X);
+	wait_log(s, Z, "M1 S1 S2");
+	kill_node(s, X);
+	wait_leader(s, Y);
+	pass_ms(s, 200);
+	cut_off(s, Z, C);
+	wait_isr(s, "Y");
+	acked(s, "M2", ALL);
+	acked(s, "M3", ALL);
+	acked(s, "M4", ALL);
+	delete_below(s, 3);
+	mend_all(s);
+	cut_off(s, Z, C);
+	wait_log(s, Z, "M4");
+	mend_all(s);
+	start_node(s, X);
+	expect_everywhere(s, "M4");
+}
+
 /* X's log is longer than that of its new leader, so what it asks for is out of range there.  It
  * keeps what is committed (KAFKA-2143). */
 static void a_longer_log_keeps_the_common_part(struct stage *s)
@@ -401,6 +429,7 @@ const struct scene truncation_scenes[] = {
 	{ "an_answer_of_an_epoch_before_is_void", an_answer_of_an_epoch_before_is_void },
 	{ "the_common_part_was_deleted", the_common_part_was_deleted },
 	{ "a_diverged_log_ends_at_the_leaders_start", a_diverged_log_ends_at_the_leaders_start },
+	{ "late_metadata_hides_no_diverged_log", late_metadata_hides_no_diverged_log },
 	{ "a_longer_log_keeps_the_common_part", a_longer_log_keeps_the_common_part },
 	{ "m3_on_y_alone_is_kept_when_y_leads", m3_on_y_alone_is_kept_when_y_leads },
 	{ "m3_on_y_alone_is_lost_when_z_leads", m3_on_y_alone_is_lost_when_z_leads },
