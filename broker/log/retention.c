@@ -5,6 +5,8 @@
 #include "broker/log/state.h"
 #include "common/base/mark.h"
 
+#define CONFIRMATIONS_MAX 64 /* in one plog_retain, for which appends wait */
+
 struct plog_purge {
 	struct env *env;
 	int32_t n, n_done;
@@ -81,6 +83,26 @@ static enum err count_expired(struct plog *l, int64_t now_ms, int32_t n_max, boo
 	return e;
 }
 
+/* A damaged time index must not delete records early.  Counts again after that, and lowers *n to
+ * the segments whose age is confirmed. */
+static enum err confirm_expired(struct plog *l, int64_t now_ms, int32_t *n)
+{
+	int32_t i = 0;
+	enum err e = ERR_OK;
+
+	if (l->config.retention_ms < 0)
+		return ERR_OK;
+	for (int left = CONFIRMATIONS_MAX; i < *n && left > 0 && !e; i++) {
+		struct segment *s = &l->v[i];
+
+		if (s->is_time_confirmed || s->max_time_ms < 0 || plog_segment_is_trimmed(l, i))
+			continue;
+		e = segment_confirm_max_time(&l->home, s);
+		left--;
+	}
+	return e ? e : count_expired(l, now_ms, i, true, n);
+}
+
 /* An empty active segment is all there is to keep. */
 static int32_t n_below(const struct plog *l, int64_t bound)
 {
@@ -147,6 +169,8 @@ enum err plog_retain(struct plog *l, int64_t bound, int64_t now_ms, int32_t *n_s
 	if (l->exchange_end > 0)
 		return ERR_OK;
 	e = count_expired(l, now_ms, n_below(l, bound), true, &n);
+	if (e == ERR_OK)
+		e = confirm_expired(l, now_ms, &n);
 	if (e == ERR_OK && n > 0 && n == l->n) {
 		MARK(everything_expired);
 		e = plog_roll(l, l->end);

@@ -5,7 +5,7 @@
 
 /* ---- without a file call --------------------------------------------------------------------- */
 
-/* An upper bound of plog_retain's *n_segments, exact once the ages of the segments were read. */
+/* An upper bound of plog_retain's *n_segments, close once the ages of the segments were read. */
 int32_t plog_estimate_expired(struct plog *, int64_t bound, int64_t now_ms);
 /* False also if it would take a read to tell. */
 bool plog_is_older_than(const struct plog *, int64_t below_offset, int64_t timestamp_ms);
@@ -21,8 +21,9 @@ void plog_close_unused(struct plog *);
 /* ---- these block ----------------------------------------------------------------------------- */
 
 /* Raises the log start past the *n_segments that have expired, and renames the first to .deleted.
- * Each of the others takes a further call, which first syncs the directory.  A caller that does not
- * want to hold the log for that long syncs it between the calls, and says so. */
+ * Each of the others takes a further call, which first syncs the directory and may find more.  A
+ * caller that does not want to hold the log for that long syncs it between the calls, and says so.
+ */
 must_check enum err plog_retain(struct plog *, int64_t bound, int64_t now_ms, int32_t *n_segments);
 void plog_note_delete_synced(struct plog *);
 /* Where the log would start after plog_retain with these limits; changes nothing. */

@@ -54,7 +54,11 @@ static const char *index_suffix(enum index_kind kind)
 void segment_init(struct segment *s, int64_t base, int64_t bytes)
 {
 	*s = (struct segment){
-		.base = base, .bytes = bytes, .max_time_ms = TIME_UNKNOWN, .max_time_offset = -1
+		.base = base,
+		.bytes = bytes,
+		.max_time_ms = TIME_UNKNOWN,
+		.max_time_offset = -1,
+		.is_time_confirmed = bytes == 0,
 	};
 	index_init(&s->index[INDEX_OFFSET], INDEX_OFFSET, base);
 	index_init(&s->index[INDEX_TIME], INDEX_TIME, base);
@@ -485,7 +489,7 @@ bool segment_entry_ok(const struct segment *s, const struct index_entry *entry)
 enum err segment_max_time(const struct segment_home *home, struct segment *s)
 {
 	struct index *ix = &s->index[INDEX_TIME];
-	struct index_entry last;
+	struct index_entry last, previous = { .value = INT64_MIN };
 	enum err e;
 
 	if (s->max_time_ms != TIME_UNKNOWN)
@@ -501,13 +505,59 @@ enum err segment_max_time(const struct segment_home *home, struct segment *s)
 		return ERR_OK;
 	}
 	e = index_get(ix, index_count(ix) - 1, &last);
+	if (e == ERR_OK && index_count(ix) > 1)
+		e = index_get(ix, index_count(ix) - 2, &previous);
 	if (!s->dirty)
 		index_close(ix); /* retention asks thousands of segments, once each */
 	if (e != ERR_OK)
 		return e;
 	s->max_time_ms = last.value;
 	s->max_time_offset = last.offset;
-	return ERR_OK;
+	if (previous.value >= last.value && (e = segment_confirm_max_time(home, s)))
+		s->max_time_ms = TIME_UNKNOWN;
+	return e;
+}
+
+/* True: the walk has met a younger record. */
+static bool raise_max_time(struct segment *s, struct log_walk *hop)
+{
+	int64_t before_ms = s->max_time_ms;
+
+	while (log_walk_next(hop) == LOG_WALK_BATCH)
+		if (batch_newest_ms(&hop->batch) > s->max_time_ms) {
+			s->max_time_ms = hop->batch.max_timestamp_ms;
+			s->max_time_offset = batch_last_offset(&hop->batch);
+		}
+	return s->max_time_ms > before_ms;
+}
+
+/* A damaged entry differs from its batch.  If entries are missing, the last batches are younger. */
+enum err segment_confirm_max_time(const struct segment_home *home, struct segment *s)
+{
+	int64_t indexed_ms = s->max_time_ms;
+	bool was_open = s->file != NULL;
+	struct log_walk hop;
+	enum err e;
+
+	if (s->is_time_confirmed)
+		return ERR_OK;
+	e = segment_seek(home, s, i64_max(s->max_time_offset, s->base), &hop);
+	if (!e && batch_newest_ms(&hop.batch) != indexed_ms)
+		e = ERR_CORRUPT;
+	if (!e)
+		e = segment_walk_towards(home, s, s->base + INT32_MAX, &hop);
+	if (e != ERR_NOFILES && s->file && (e || raise_max_time(s, &hop))) {
+		segment_walk_from(home, s, 0, &hop);
+		(void)raise_max_time(s, &hop);
+	}
+	if (s->max_time_ms > indexed_ms)
+		log_warn("log",
+			 "a time index is damaged: the segment's age is taken from its batches",
+			 F_Z("dir", home->dir), F_I64("segment", s->base));
+	if (!was_open && !s->dirty)
+		segment_close(s);
+	s->is_time_confirmed = e != ERR_NOFILES;
+	return s->is_time_confirmed ? ERR_OK : e;
 }
 
 static void add_time(const struct segment_home *home, struct segment *s, struct segment_writer *w)

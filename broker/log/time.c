@@ -260,6 +260,11 @@ static enum err seek_time(struct plog *l, struct segment *s, const struct wanted
 
 	if (e == ERR_OK)
 		e = segment_seek(&l->home, s, i64_max(entry.offset, wanted->from_offset), hop);
+	if (entry.offset <= i64_max(s->base, wanted->from_offset))
+		return e;
+	/* No checksum covers the entry: one that differs from its batch is not used. */
+	if (e == ERR_NOT_FOUND || (!e && hop->batch.max_timestamp_ms != entry.value))
+		e = segment_seek(&l->home, s, i64_max(s->base, wanted->from_offset), hop);
 	return e;
 }
 
