@@ -297,15 +297,48 @@ def an_only_replica_serves_the_records_around_its_damage():
 
 
 @test
-def the_scrub_rate_does_not_limit_a_repair():
-    with Cluster(conf={"log.scrub.bytes.per.second": 1}) as c:
-        c.create("t", [[1, 2, 3]], min_insync_replicas=3)
+def the_scrub_rate_limits_neither_a_repair_nor_its_retry():
+    with Cluster(brokers=2, conf={"log.scrub.bytes.per.second": 1}) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=2)
         wanted = write(c, "t", 400000)
         c.weir("local", "down")
         flip(c.log_dir(1, "t"), 6, VALUE)
         start(c)
-        lead_with(c, "t", 1)
+        lead_with(c, "t", 1, isr=(1, 2))
+        c.kill(2)
+        with contextlib.closing(Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g"})) as consumer:
+            consumer.assign([TopicPartition("t", 0, 6)])
+            wait_for(lambda: "no replica has an intact copy" in c.log_text(1), 20, "the repair to fail")
+        c.restart(2)
+        equal_replicas(c, "t", replicas=(1, 2))
         expect(values(c, "t") == wanted, "the records differ")
+
+
+@test
+def repairs_that_fit_only_one_at_a_time_take_turns():
+    def story(c, disk):
+        topics = [f"t{n}" for n in range(6)]    # of several shards
+        for topic in topics:
+            c.create(topic, [[1, 2]], min_insync_replicas=2)
+            write(c, topic, 500000)
+        c.weir("local", "down")
+        for topic in topics:
+            flip(c.log_dir(1, topic), 1, VALUE)
+        disk.fill(leave=6 << 20)
+        start(c)
+        for topic in topics:
+            lead_with(c, topic, 1, isr=(1, 2))
+        with contextlib.closing(Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g"})) as consumer:
+            consumer.assign([TopicPartition(topic, 0, 1) for topic in topics])
+            wait_for(lambda: observe_copies(c) or c.log_text(1).count("was repaired") == len(topics), 60, "all repairs")
+
+    def observe_copies(c):
+        copies = glob.glob(f"{c.dir}/broker-1/data/*/*.log.cleaned")
+        expect(sum(map(os.path.exists, copies)) <= 1, f"two repairs at once: {copies}")
+
+    slow = {"log.cleaner.io.max.bytes.per.second": 30 << 20, "log.scrub.bytes.per.second": 1}
+    with_small_disk(1, 64, story, brokers=2,
+                    conf={**slow, "num.network.threads": 3, "log.dir.free.bytes.min": 1 << 20, "offsets.topic.num.partitions": 1})
 
 
 @test

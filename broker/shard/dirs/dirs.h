@@ -65,6 +65,7 @@ struct dir {
 	_Atomic int64_t free_inodes, total_inodes; /* total 0: unknown */
 	_Atomic int64_t dirty_units;  /* dirty_bytes.h */
 	_Atomic int64_t deleted_bytes; /* of replicas that left, until their files are removed */
+	_Atomic int64_t repair_bytes; /* of the segments that repairs are writing */
 	_Atomic int64_t full_at_ms;   /* wall clock; 0: not in sight (disk_forecast.h) */
 	_Atomic int32_t n_partitions; /* for placement */
 	/* The offset checkpoints on disk are of then, or later; 0: of an earlier process. */

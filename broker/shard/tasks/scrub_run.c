@@ -40,6 +40,8 @@ struct scrub_run {
 	struct scrub_place lost[SCRUB_PLACES_MAX]; /* of this segment */
 	int n_lost;
 	int64_t counted_bytes, slice_bytes;
+	struct dir *claimed_in; /* has claimed_bytes among its repair_bytes, or NULL */
+	int64_t claimed_bytes;
 	int64_t again_ms; /* 0: the next segment follows; else an end, and this one again */
 	bool is_urgent;   /* one segment, and somebody waits */
 	bool is_busy, must_end, is_useful, is_exchanged;
@@ -129,18 +131,16 @@ static bool is_urgent(const struct scrub_run *r)
 	return r->is_urgent || scrubbing_mends(r->p);
 }
 
-/* Consumers wait for a repair, so it is as fast as a compaction.  One that has failed before may
- * fail for days, and must not keep the disk busy. */
+/* Consumers and other repairs wait for a repair, so it is as fast as a compaction. */
 static int64_t get_rate(const struct scrub_run *r)
 {
 	const struct shard *s = r->p->shard;
-	const struct scrub_note *n = r->p->scrubbed.note;
 	int64_t rate = i64_max(s->dynamic.scrub_rate, 1); /* it may have been switched off */
 
 	if (!is_urgent(r))
 		return rate;
-	rate = i64_min(rate, THROTTLE_NONE / URGENT_FACTOR) * URGENT_FACTOR;
-	return n && n->retry_ms > 0 ? rate : i64_max(rate, compacting_get_rate(s));
+	return i64_max(i64_min(rate, THROTTLE_NONE / URGENT_FACTOR) * URGENT_FACTOR,
+		       compacting_get_rate(s));
 }
 
 static bool is_overtaken(const struct scrub_run *r)
@@ -239,6 +239,25 @@ static void note_place(struct scrub_run *r)
 		scrubbing_note(r->p, place.from, place.to, &place, place.from < place.to);
 }
 
+static void release_space(struct scrub_run *r)
+{
+	if (r->claimed_in)
+		atomic_fetch_sub(&r->claimed_in->repair_bytes, r->claimed_bytes);
+	r->claimed_in = NULL;
+	r->claimed_bytes = 0;
+}
+
+/* Other shards repair on the same disk, and two segments may fit only one at a time. */
+static bool claim_space(struct scrub_run *r)
+{
+	r->claimed_in = &r->p->shard->broker->dirs->v[r->p->dir];
+	r->claimed_bytes = scrub_exchange(r->s)->old_bytes;
+	atomic_fetch_add(&r->claimed_in->repair_bytes, r->claimed_bytes);
+	if (!scrubbing_has_space(r->p, 0))
+		release_space(r);
+	return r->claimed_in != NULL;
+}
+
 /* Compaction works with files of the same names, and puts a damaged segment off anyway. */
 static void found_rotten(struct scrub_run *r)
 {
@@ -257,7 +276,7 @@ static void found_rotten(struct scrub_run *r)
 	note_place(r);
 	if (!p->scrubbed.note)
 		p->scrubbed.note = mem_alloc(sizeof(*p->scrubbed.note));
-	if (!compacting_can_write_segment(p, scrub_exchange(r->s)->old_bytes)) {
+	if (!claim_space(r)) {
 		r->s->err = ERR_NOSPACE;
 		segment_over(r, false);
 		return;
@@ -383,6 +402,7 @@ static void clear_work(struct job *job)
 /* Only now may compaction use the names. */
 static void let_go(struct scrub_run *r)
 {
+	release_space(r);
 	if (r->p->scrubbed.note)
 		r->p->scrubbed.note->is_mending = false;
 }
@@ -415,7 +435,7 @@ static void wait_for_space(struct scrub_run *r)
 {
 	struct partition *p = r->p;
 	int64_t bytes = scrub_exchange(r->s)->old_bytes;
-	bool seems_to_fit = compacting_can_write_segment(p, bytes);
+	bool seems_to_fit = scrubbing_has_space(p, bytes - r->claimed_bytes);
 	struct scrub_place state = { .err = ERR_NOSPACE,
 				     .awaited_bytes = seems_to_fit ? 0 : bytes,
 				     .again_ms = env_mono_ms(p->shard->env) };

@@ -2,8 +2,10 @@
 #include "broker/shard/tasks/scrubbing.h"
 
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 
+#include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/log_roll.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -43,6 +45,13 @@ static int64_t first_due_ms(const struct partition *p)
 	return (int64_t)((chance >> 1) % (uint64_t)i64_max(p->shard->dynamic.scrub_interval_ms, 1));
 }
 
+bool scrubbing_has_space(const struct partition *p, int64_t bytes)
+{
+	const struct dir *d = &p->shard->broker->dirs->v[p->dir];
+
+	return compacting_can_write_segment(p, bytes + atomic_load(&d->repair_bytes));
+}
+
 /* Before all else that is due. */
 static void look_at_once(struct partition *p, int64_t offset)
 {
@@ -67,7 +76,7 @@ static void look_again(struct partition *p, int64_t now_ms)
 			return;
 		}
 		if (v->again_ms <= now_ms ||
-		    (v->awaited_bytes > 0 && compacting_can_write_segment(p, v->awaited_bytes))) {
+		    (v->awaited_bytes > 0 && scrubbing_has_space(p, v->awaited_bytes))) {
 			v->awaited_bytes = 0;
 			v->again_ms = now_ms + AGAIN_MS;
 			look_at_once(p, v->from);
@@ -241,11 +250,16 @@ static void describe_place(const struct partition *p, const struct scrub_place *
 	const char *cause = "no replica has";
 	const char *advice = "start any broker that may have an intact replica; in a compacted "
 			     "topic, let another replica lead";
+	int64_t needed_bytes = v->awaited_bytes + atomic_load(&p->shard->broker->free_bytes_min);
+	char space_advice[128];
 
 	if (v->err == ERR_NOSPACE) {
 		cause = "no space to repair";
-		advice = "free as much space as their segment takes, and let another replica lead "
-			 "until then";
+		snprintf(space_advice, sizeof(space_advice),
+			 "the disk needs %" PRId64 " MiB free (see `weir trash list`); let "
+			 "another replica lead until then",
+			 needed_bytes / (1 << 20) + 1);
+		advice = v->awaited_bytes > 0 ? space_advice : "check the disk's quota and inodes";
 	} else if (v->err) {
 		cause = "an I/O error prevents the repair of";
 		advice = "let another replica lead, and replace the disk";

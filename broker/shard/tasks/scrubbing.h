@@ -72,6 +72,7 @@ void scrubbing_free(struct partition *);
 bool scrub_run_start(struct partition *);
 void scrub_run_stop(struct shard *); /* the process ends */
 void scrub_run_free(struct shard *);
+bool scrubbing_has_space(const struct partition *, int64_t bytes); /* beside all running repairs */
 /* The places that are known to be bad in [from, to) are these now. */
 void scrubbing_note(struct partition *, int64_t from, int64_t to, const struct scrub_place *,
 		    int n);
