@@ -55,6 +55,7 @@ struct image_broker {
 	bool assigns_dirs;               /* see records.proto */
 	bool knows_mirrors, has_store;
 	int64_t vouched_epoch;           /* see records.proto; -1 once it has been unfenced */
+	uint32_t outdated_dirs;          /* the same; 0 once it has been unfenced */
 	struct retention_conf retention; /* of its options file */
 	struct image_config *configs;    /* dynamic configs of this broker alone, by name */
 	int32_t n_configs;

@@ -167,6 +167,7 @@ static enum err apply_broker(struct image *im, const Weir__BrokerRecord *r)
 	b->is_fenced = !r->has_fenced || r->fenced;
 	b->in_controlled_shutdown = r->has_in_controlled_shutdown && r->in_controlled_shutdown;
 	b->vouched_epoch = r->vouched_epoch;
+	b->outdated_dirs = r->outdated_dirs;
 	b->is_held = r->has_held && r->held;
 	b->lacks_dirs = r->has_lacks_dirs && r->lacks_dirs;
 	(void)uuid_of(&r->lacked_dir, &b->lacked_dir);
@@ -214,6 +215,7 @@ static enum err apply_broker_change(struct image *im, const Weir__BrokerChangeRe
 		b->is_fenced = r->fenced;
 	if (!b->is_fenced) {
 		b->vouched_epoch = -1;
+		b->outdated_dirs = 0;
 		b->lacks_dirs = false;
 		b->lacked_dir = (struct uuid){ 0 };
 	}

@@ -185,6 +185,8 @@ static void dump_broker(struct dump *d, const struct image_broker *b)
 	r.in_controlled_shutdown = b->in_controlled_shutdown;
 	r.has_vouched_epoch = true;
 	r.vouched_epoch = b->vouched_epoch;
+	r.has_outdated_dirs = b->outdated_dirs != 0;
+	r.outdated_dirs = b->outdated_dirs;
 	r.has_held = b->is_held;
 	r.held = b->is_held;
 	r.has_drained = b->is_drained;

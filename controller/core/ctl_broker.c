@@ -23,6 +23,8 @@
 #include "controller/core/ctl_dirs.h"
 #include "controller/core/decide.h"
 
+#define OUTDATED_DIRS_MAX 32 /* the bits of outdated_dirs */
+
 struct leaving {
 	const struct image_broker *broker;
 	enum election_kind at_most;
@@ -78,19 +80,45 @@ void decide_register(struct ctl_result *r, const struct ctl_cmd *cmd)
 	r->reply.registered_broker = out;
 }
 
+static bool is_outdated(const struct image_broker *b, struct uuid dir)
+{
+	for (int32_t i = 0; i < i32_min(b->n_log_dirs, OUTDATED_DIRS_MAX); i++)
+		if (uuid_eq(b->log_dirs[i], dir))
+			return b->outdated_dirs >> i & 1;
+	return false;
+}
+
 /* A directory that the last process did not have holds no eligible replica, so its age does not
- * matter.  It does if another one is gone: an outdated copy could pass for a replica of that. */
+ * matter.  It does if another one is gone: an outdated copy could pass for a replica of that.
+ *
+ * The same holds after a process that had the directory but never recorded its epoch there, because
+ * a broker acts only after that.  A directory without an epoch may have had it and failed. */
 static int64_t find_previous_epoch(const Weir__RegisterBroker *m, const struct image_broker *old)
 {
 	int64_t lowest = INT64_MAX;
+	bool may_have_failed = false;
 	struct uuid dir;
 
 	if (m->n_dir_epochs != m->n_log_dirs || !old->assigns_dirs || lacks_dirs(m, old))
 		return m->previous_epoch;
-	for (size_t i = 0; i < m->n_log_dirs; i++)
-		if (uuid_of(&m->log_dirs[i], &dir) && replica_dirs_is_registered(old, dir))
+	for (size_t i = 0; i < m->n_log_dirs; i++) {
+		if (!uuid_of(&m->log_dirs[i], &dir) || !replica_dirs_is_registered(old, dir))
+			continue;
+		if (is_outdated(old, dir))
+			may_have_failed |= m->dir_epochs[i] < 0;
+		else
 			lowest = i64_min(lowest, m->dir_epochs[i]);
-	return lowest;
+	}
+	return may_have_failed && lowest == old->epoch ? -1 : lowest;
+}
+
+static uint32_t find_outdated_dirs(const Weir__RegisterBroker *m, int64_t vouched_epoch)
+{
+	uint32_t dirs = 0;
+
+	for (size_t i = 0; i < m->n_dir_epochs && i < OUTDATED_DIRS_MAX; i++)
+		dirs |= (uint32_t)(m->dir_epochs[i] < vouched_epoch) << i;
+	return dirs;
 }
 
 /* The epoch that the directories were last used under is the registered one; or the one before, if
@@ -257,6 +285,9 @@ static void write_registration(struct ctl_result *r, const Weir__RegisterBroker 
 	rec->vouched_epoch = same != NULL                     ? same->vouched_epoch
 			     : old != NULL && vouches(m, old) ? find_previous_epoch(m, old)
 							      : -1;
+	rec->outdated_dirs =
+		same != NULL ? same->outdated_dirs : find_outdated_dirs(m, rec->vouched_epoch);
+	rec->has_outdated_dirs = rec->outdated_dirs != 0;
 }
 
 /* One that never came so far as to be unfenced leaves the question to the next. */

@@ -196,10 +196,11 @@ static bool broker_equal(const struct image_broker *a, const struct image_broker
 	    a->n_log_dirs != b->n_log_dirs || a->is_fenced != b->is_fenced ||
 	    a->in_controlled_shutdown != b->in_controlled_shutdown ||
 	    a->vouched_epoch != b->vouched_epoch || a->is_held != b->is_held ||
-	    a->is_drained != b->is_drained || a->full_dirs != b->full_dirs ||
-	    a->lacks_dirs != b->lacks_dirs || !uuid_eq(a->lacked_dir, b->lacked_dir) ||
-	    a->assigns_dirs != b->assigns_dirs || a->knows_mirrors != b->knows_mirrors ||
-	    a->n_answers != b->n_answers || !retention_conf_equal(&a->retention, &b->retention) ||
+	    a->outdated_dirs != b->outdated_dirs || a->is_drained != b->is_drained ||
+	    a->full_dirs != b->full_dirs || a->lacks_dirs != b->lacks_dirs ||
+	    !uuid_eq(a->lacked_dir, b->lacked_dir) || a->assigns_dirs != b->assigns_dirs ||
+	    a->knows_mirrors != b->knows_mirrors || a->n_answers != b->n_answers ||
+	    !retention_conf_equal(&a->retention, &b->retention) ||
 	    !configs_equal(a->configs, a->n_configs, b->configs, b->n_configs))
 		return false;
 	for (int32_t i = 0; i < a->n_endpoints; i++) {

@@ -1,10 +1,12 @@
 /* housekeeping.c - the jobs of one log directory hang, or a kill comes before they run. */
 #include <stdatomic.h>
 
+#include "broker/log/format/run_marker.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
 #include "kafka/describe_log_dirs.h"
+#include "tests/sim/faults/unplug.h"
 #include "tests/sim/scenes/lib/scene_admin.h"
 #include "tests/sim/scenes/lib/scene_move.h"
 #include "tests/sim/scenes/lib/scene_offsets.h"
@@ -324,6 +326,64 @@ static void a_stop_before_a_log_opens_keeps_its_checkpoints(struct stage *s)
 	expect_log(s, X, "M2");
 }
 
+/* X has run without the directory that has no replica, and starts with it again. */
+static int return_outdated_dir(struct stage *s)
+{
+	int other;
+
+	open_one_broker(s, 2);
+	other = 1 - dir_of(s, X);
+	kill_node(s, X);
+	unplug_dir(s->cluster, X, other);
+	start_node(s, X);
+	pass_ms(s, 1000);
+	wait_leader(s, X);
+	kill_node(s, X);
+	unplug_return_dirs(s->cluster, X);
+	start_node(s, X);
+	return other;
+}
+
+static bool is_vouched_for(const struct stage *s)
+{
+	return image_broker(s->cluster->decided, X + 1)->vouched_epoch >= 0;
+}
+
+static void kills_before_a_returned_directory_has_the_epoch(struct stage *s)
+{
+	int other = return_outdated_dir(s);
+
+	for (int i = 0; i < 3; i++) {
+		hold_jobs(s, other, 1u << JOB_READ);
+		pass_ms(s, 1000);
+		expect(s, is_vouched_for(s), "no suspected loss");
+		kill_with_held_jobs(s);
+		start_node(s, X);
+	}
+	wait_leader(s, X);
+	expect_log(s, X, "M1");
+}
+
+/* X has recorded its epoch in both directories, so it may have moved a replica there. */
+static void a_returned_directory_counts_once_it_has_the_epoch(struct stage *s)
+{
+	int other = return_outdated_dir(s);
+
+	hold(s, METADATA, CONTROLLER, X); /* it stays fenced */
+	pass_ms(s, 500);
+	expect(s, is_vouched_for(s), "no suspected loss");
+	expect(s, !run_marker_revoke(&stage_machine(s, X)->actor[0].env, sim_log_dir(other)),
+	       "a revoked marker");
+	kill_node(s, X);
+	lose_held(s);
+	hold(s, METADATA, CONTROLLER, X);
+	start_node(s, X);
+	pass_ms(s, 500);
+	expect(s, !is_vouched_for(s), "a suspected loss");
+	let_go(s);
+	wait_leader(s, X);
+}
+
 const struct scene housekeeping_scenes[] = {
 	{ "a_hung_directory_holds_up_no_trim_or_removal",
 	  a_hung_directory_holds_up_no_trim_or_removal },
@@ -338,5 +398,9 @@ const struct scene housekeeping_scenes[] = {
 	{ "a_kill_before_a_failure_is_recorded", a_kill_before_a_failure_is_recorded },
 	{ "a_stop_before_a_log_opens_keeps_its_checkpoints",
 	  a_stop_before_a_log_opens_keeps_its_checkpoints },
+	{ "kills_before_a_returned_directory_has_the_epoch",
+	  kills_before_a_returned_directory_has_the_epoch },
+	{ "a_returned_directory_counts_once_it_has_the_epoch",
+	  a_returned_directory_counts_once_it_has_the_epoch },
 	{ NULL, NULL },
 };
