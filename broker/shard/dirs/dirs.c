@@ -147,6 +147,18 @@ static void want_all_markers_revoked(struct dirs *d)
 			atomic_store(&d->v[i].marker_revocation.is_due, true);
 }
 
+/* Beside a clean-shutdown marker, a revoked run marker would look like a copy from a backup, and
+ * the next start would discard the log starts. */
+static enum err revoke_both_markers(struct dirs *d, int dir)
+{
+	enum err e = dirs_remove_clean_marker(d, dir);
+
+	if (e)
+		log_warn("dirs", "the clean-shutdown marker cannot be removed",
+			 F_Z("path", d->v[dir].path), F_Z("why", err_text(e)));
+	return run_marker_revoke(d->env, d->v[dir].path);
+}
+
 /* What the kernel still shows of a failed directory need not be on the device. */
 static void revoke_marker(struct dirs *d, int dir)
 {
@@ -156,7 +168,7 @@ static void revoke_marker(struct dirs *d, int dir)
 			  "does not create it again; it is offline until it is back and the broker "
 			  "is restarted",
 			  F_Z("path", d->v[dir].path));
-	else if (run_marker_revoke(d->env, d->v[dir].path) == ERR_OK)
+	else if (revoke_both_markers(d, dir) == ERR_OK)
 		return;
 	log_error("dirs",
 		  "the failure cannot be recorded in this log directory: the broker records it in "
@@ -390,6 +402,7 @@ void dirs_mark_clean(struct env *env, struct dirs *d, int64_t broker_epoch)
 		if (!dirs_check(d, i) || atomic_load(&dir->is_unsettled) ||
 		    !remove_journal(env, d, i) || !(dir->was_clean || is_recovered(d, i)))
 			continue;
+		atomic_store(&dir->has_clean_marker, true); /* even a failed write may leave it */
 		e = clean_marker_write(env, dir->path,
 				       broker_epoch >= 0 ? broker_epoch : dir->previous_epoch);
 		if (e == ERR_OK)

@@ -2,7 +2,9 @@
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
 #include "tests/sim/faults/restore.h"
+#include "tests/sim/scenes/lib/scene_move.h"
 #include "tests/sim/scenes/lib/stage.h"
+#include "tests/sim/world/disk.h"
 #include "tests/sim/world/names.h"
 
 static const struct image_partition *decided(struct stage *s)
@@ -264,6 +266,24 @@ static void deleted_records_of_a_leader_still_conflict(struct stage *s)
 	expect_log(s, Y, "M1 M2 M3");
 }
 
+/* The failure is recorded in the first directory, which has its clean-shutdown marker already. */
+static void a_failure_during_a_stop_is_no_sign_of_a_copy(struct stage *s)
+{
+	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1, .min_isr = 1, .log_dirs = 2 });
+	acked(s, "M1", ALL);
+	acked(s, "M2", ALL);
+	expect(s, dir_of(s, X) == 0, "the replica in the first directory");
+	delete_below(s, 1);
+	pass_ms(s, 61000); /* until only the checkpoint has the log start */
+	ask_to_stop(s, X);
+	disk_fail_below(stage_machine(s, X)->disk, sim_log_dir(1));
+	wait_end(s, X);
+	mend_disk(s, X);
+	start_node(s, X);
+	wait_leader(s, X);
+	expect_log(s, X, "M2");
+}
+
 const struct scene restore_scenes[] = {
 	{ "a_copy_over_a_stopped_broker_does_not_lead",
 	  a_copy_over_a_stopped_broker_does_not_lead },
@@ -289,5 +309,7 @@ const struct scene restore_scenes[] = {
 	  an_emptied_leader_does_not_give_way_over_its_own_records },
 	{ "deleted_records_of_a_leader_still_conflict",
 	  deleted_records_of_a_leader_still_conflict },
+	{ "a_failure_during_a_stop_is_no_sign_of_a_copy",
+	  a_failure_during_a_stop_is_no_sign_of_a_copy },
 	{ NULL, NULL },
 };
