@@ -18,6 +18,7 @@
 #include "broker/shard/balance/disk_choices.h"
 #include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/dirs/dirs.h"
+#include "broker/shard/dirs/removal.h"
 #include "broker/shard/partition/persist.h"
 #include "broker/shard/partition_open_priv.h"
 #include "broker/shard/replication/replica_report.h"
@@ -241,7 +242,8 @@ static bool must_wait(struct open_job *j)
 	/* A start takes a replica that the saved metadata position lacks for a removed one. */
 	if (atomic_load(&dir->seen_offset) < j->image_offset && !atomic_load(&dir->offline))
 		return true;
-	if (map_find(&s->leaving, partition_key(p->topic_id, p->number)))
+	if (map_find(&s->leaving, partition_key(p->topic_id, p->number)) ||
+	    removal_has_original(p, p->dir))
 		return true;
 	if (is_in_checkpoints(j) || !was_dropped_lately(p) ||
 	    env_mono_ms(s->env) - j->since_ms > FORGOTTEN_MS_MAX)

@@ -104,6 +104,29 @@ void removal_of_retired(struct partition *p, int dir, const char *retired)
 	start_delay(r);
 }
 
+/* In shard->leaving, beside the partition's own key. */
+static uint64_t make_original_key(const struct partition *p, int dir)
+{
+	return partition_key(p->topic_id, p->number) + 1 + (uint64_t)dir;
+}
+
+void removal_of_original(struct partition *p, int dir)
+{
+	struct removal *r = removal_new(p->shard, dir, p->topic_id);
+
+	r->key = make_original_key(p, dir);
+	r->delay_ms = p->conf.file_delete_delay_ms;
+	snprintf(r->name, sizeof(r->name), "%s", p->dir_name);
+	map_put(&p->shard->leaving, r->key, r);
+	count_log(r, p);
+	queue_rename(r);
+}
+
+bool removal_has_original(const struct partition *p, int dir)
+{
+	return map_find(&p->shard->leaving, make_original_key(p, dir)) != NULL;
+}
+
 void removal_of_found(struct shard *s, struct dirs_row *row, struct uuid topic_id,
 		      int32_t partition, struct trash_draft *draft)
 {

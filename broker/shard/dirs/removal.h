@@ -13,6 +13,10 @@ void removal_of_dropped(struct partition *);
  */
 void removal_of_future(struct shard *, int dir, const char *name);
 void removal_of_retired(struct partition *, int dir, const char *retired);
+/* The same if a full disk has refused the rename.  Until it succeeds, the partition must not be
+ * opened in that log directory or moved to it. */
+void removal_of_original(struct partition *, int dir);
+bool removal_has_original(const struct partition *, int dir);
 /* After a start: a directory found of a partition that was moved away or deleted meanwhile.  Takes
  * the draft, which may be NULL. */
 void removal_of_found(struct shard *, struct dirs_row *, struct uuid topic_id, int32_t partition,

@@ -34,6 +34,7 @@ struct move_swap {
 	int32_t done_order;
 	struct producers_copy *producers;
 	bool has_target_failed, has_source_failed;
+	bool is_original_left; /* there was no space to rename it */
 	char retired[LOGDIR_NAME_MAX];
 	int32_t n_epochs;
 	struct epoch_entry epochs[];
@@ -120,7 +121,8 @@ static enum err keep_original(struct move *m)
 
 static void end_source_job(struct move *m, enum err e)
 {
-	m->renames->has_source_failed = e != ERR_OK;
+	m->renames->is_original_left = m->is_published && e == ERR_NOSPACE;
+	m->renames->has_source_failed = e != ERR_OK && !m->renames->is_original_left;
 	log_change_release(&m->swap, m->is_published ? ERR_OK : ERR_IO);
 }
 
@@ -159,7 +161,8 @@ void move_swap_rename(struct move *m)
 {
 	if (m->p->doubts_producers) {
 		log_change_release(&m->swap, ERR_PENDING);
-	} else if (!dirs_name_take(m->shard->broker->dirs, m->p->dir_name)) {
+	} else if (removal_has_original(m->p, m->dir) ||
+		   !dirs_name_take(m->shard->broker->dirs, m->p->dir_name)) {
 		log_change_release(&m->swap, ERR_LOCKED);
 	} else {
 		m->renames = copy_state(m);
@@ -196,7 +199,9 @@ static void adopt_copy(struct move *m, const struct move_swap *s)
 	if (p->shard->is_stopping)
 		return; /* the next start does the rest */
 	dir_assignments_schedule(p->shard);
-	if (!s->has_source_failed)
+	if (s->is_original_left)
+		removal_of_original(p, s->from);
+	else if (!s->has_source_failed)
 		removal_of_retired(p, s->from, s->retired);
 }
 

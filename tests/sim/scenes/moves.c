@@ -1,7 +1,10 @@
 /* moves.c - a replica moves between the log directories of its broker (KIP-113), and what befalls
  * it on the way.  Every record has a segment of its own, so that a slow copy takes them one by
  * one. */
+#include "broker/shard/dirs/dirs.h"
 #include "tests/sim/scenes/lib/scene_move.h"
+#include "tests/sim/scenes/lib/stage.h"
+#include "tests/sim/world/disk.h"
 
 #define OTHER(s, broker) (1 - dir_of(s, broker))
 #define SLOW "10" /* bytes a second: some seconds for each record */
@@ -362,6 +365,31 @@ static void a_copy_is_cut_without_descriptors(struct stage *s)
 	expect_one_place(s, X);
 }
 
+/* The copy has its name, and the original cannot be renamed until there is space. */
+static void a_disk_fills_between_the_renames(struct stage *s)
+{
+	int from;
+
+	open_with_three_synced(s);
+	from = dir_of(s, X);
+	slow_jobs(s, 200);
+	begin_dir_move(s, X, 1 - from);
+	for (int ms = 0; ms < 60000 && !has_file(s, X, 1 - from, "partition.metadata"); ms++)
+		pass_ms(s, 1);
+	disk_fill(stage_machine(s, X)->disk, FILL_FROZEN);
+	pass_ms(s, 500);
+	slow_jobs(s, 1);
+	pass_ms(s, 2000);
+	expect(s, !dirs_any_offline(s->cluster->broker[X]->broker->broker.dirs),
+	       "no failed directory");
+	disk_fill(stage_machine(s, X)->disk, FILL_NONE);
+	pass_ms(s, 2500);
+	expect_one_place(s, X);
+	begin_dir_move(s, X, from);
+	wait_moved(s, X, from);
+	expect_everywhere(s, "M1 M2 M3");
+}
+
 const struct scene moves_scenes[] = {
 	{ "a_copy_without_its_beginning_is_made_anew", a_copy_without_its_beginning_is_made_anew },
 	{ "a_truncation_reaches_the_copy", a_truncation_reaches_the_copy },
@@ -377,5 +405,6 @@ const struct scene moves_scenes[] = {
 	{ "producers_move_with_the_log", producers_move_with_the_log },
 	{ "a_move_waits_for_descriptors", a_move_waits_for_descriptors },
 	{ "a_copy_is_cut_without_descriptors", a_copy_is_cut_without_descriptors },
+	{ "a_disk_fills_between_the_renames", a_disk_fills_between_the_renames },
 	{ NULL, NULL },
 };
