@@ -1,4 +1,5 @@
 # Between brokers: the group coordinator deletes share partitions.
+# Tag 100 is Weir's own: only a state with that epoch is deleted, so a late request does no harm.
 api 86 DeleteShareGroupState versions 0 flexible 0+
 request {
 	group_id str
@@ -6,6 +7,7 @@ request {
 		topic_id uuid
 		partitions [] {
 			partition i32
+			state_epoch i32 = -1 tag 100
 		}
 	}
 }

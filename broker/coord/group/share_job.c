@@ -2,7 +2,7 @@
  *
  * An operation that timed out may still take effect later.  Every round of initializations
  * therefore has a new, committed state epoch, with which the share coordinator rejects those of
- * earlier rounds. */
+ * earlier rounds.  A deletion names the epoch of the state that it is meant for. */
 #include "broker/coord/group/share_job.h"
 
 #include "broker/coord/share/share_conf.h"
@@ -222,11 +222,16 @@ static void fail_whole_topics(struct coord_share_job *job)
 	}
 }
 
+static bool is_deletion(const struct coord_share_job *job)
+{
+	return job->kind == SHARE_JOB_DELETE_TOPICS || job->kind == SHARE_JOB_DELETE_GROUP;
+}
+
 static void on_operation_done(struct share_state_op *op)
 {
 	struct coord_share_job *job = CONTAINER_OF(op, struct item, op)->job;
 
-	if (op->verb == SHARE_STATE_DELETE && op->error == KERR_UNKNOWN_TOPIC_OR_PARTITION &&
+	if (is_deletion(job) && op->error == KERR_UNKNOWN_TOPIC_OR_PARTITION &&
 	    !image_topic_by_id(get_image(job), op->topic_id))
 		op->error = KERR_NONE;
 	if (--job->n_pending > 0)
@@ -248,7 +253,8 @@ static void send_operations(struct coord_share_job *job, enum share_state_verb v
 		if (item->op.error != KERR_NONE || item->is_kept)
 			continue;
 		item->op.verb = verb;
-		item->op.state_epoch = job->state_epoch;
+		if (verb != SHARE_STATE_DELETE) /* that keeps the summary's */
+			item->op.state_epoch = job->state_epoch;
 		item->op.leader_epoch = item->op.n_complete = -1;
 		item->op.start_offset = verb == SHARE_STATE_INITIALIZE ? item->start_offset : -1;
 		item->op.done = on_operation_done;
@@ -382,10 +388,15 @@ static void forget_topics(struct coord_share_job *job)
 			 job->kind == SHARE_JOB_DELETE_GROUP ? end_group : finish_job);
 }
 
-static void delete_partitions(struct coord_group *g, enum kerr e)
+static void delete_partitions(struct coord_share_job *job)
+{
+	send_operations(job, SHARE_STATE_DELETE, forget_topics);
+}
+
+static void read_epochs(struct coord_group *g, enum kerr e)
 {
 	if (e == KERR_NONE)
-		send_operations(share_of(g)->job, SHARE_STATE_DELETE, forget_topics);
+		send_operations(share_of(g)->job, SHARE_STATE_SUMMARIZE, delete_partitions);
 	else
 		finish_job(g, e);
 }
@@ -394,10 +405,10 @@ static void delete_partitions(struct coord_group *g, enum kerr e)
 
 void coord_share_job_run(struct coord_share_job *job)
 {
-	if (job->kind != SHARE_JOB_DELETE_TOPICS && job->kind != SHARE_JOB_DELETE_GROUP)
+	if (!is_deletion(job))
 		send_operations(job, SHARE_STATE_SUMMARIZE, choose_state_epoch);
 	else
-		coord_share_save(job->group, NULL, delete_partitions);
+		coord_share_save(job->group, NULL, read_epochs);
 }
 
 void coord_share_delete_group(struct coord_group *g, struct coord_request *a, int16_t *error_code)

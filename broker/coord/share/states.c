@@ -235,6 +235,17 @@ static void lower_summary(const struct coord *c, const struct stored_state *s,
 	}
 }
 
+/* A request that timed out may arrive after the group has begun again.  Older brokers send no
+ * epoch. */
+static struct state_refusal check_deletion(const struct share_entry *e,
+					   const struct share_state_op *op)
+{
+	if (e && e->has_state && op->state_epoch >= 0 && op->state_epoch != e->state.state_epoch)
+		return (struct state_refusal){ KERR_FENCED_STATE_EPOCH,
+					       "The share partition was initialized again." };
+	return (struct state_refusal){ KERR_NONE, NULL };
+}
+
 static struct state_refusal decide_next(struct coord *c, const struct share_entry *e,
 					const struct share_state_op *op, struct stored_state *next)
 {
@@ -244,7 +255,7 @@ static struct state_refusal decide_next(struct coord *c, const struct share_entr
 	int32_t updates_max = s->broker->conf->share_updates_per_snapshot;
 
 	if (op->verb == SHARE_STATE_DELETE)
-		return (struct state_refusal){ KERR_NONE, NULL };
+		return check_deletion(e, op);
 	if (!t || op->partition >= t->n_partitions)
 		return (struct state_refusal){ KERR_UNKNOWN_TOPIC_OR_PARTITION, NULL };
 	if (op->verb == SHARE_STATE_INITIALIZE && !e && shares_of(c)->by_key.n >= ENTRIES_MAX)

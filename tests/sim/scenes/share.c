@@ -1,7 +1,10 @@
 /* share.c - share groups: races between locks and writes of the state, and failovers of the leader,
  * the share coordinator and the group coordinator.  X leads the topic. */
+#include "kafka/apis.h"
 #include "tests/sim/scenes/lib/scene_group.h"
 #include "tests/sim/scenes/lib/scene_share.h"
+#include "tests/sim/scenes/lib/stage.h"
+#include "tests/sim/world/net.h"
 
 #include <stdio.h>
 
@@ -350,6 +353,42 @@ static void a_slow_read_costs_no_dead_letter_its_copy(struct stage *s)
 	close_share_group(s);
 }
 
+/* ---- deleting -------------------------------------------------------------------------------- */
+
+static struct {
+	bool is_held;
+	int from, to; /* machines */
+} deletion;
+
+static bool hold_first_deletion(void *unused, const struct conn *c, const struct packet *p)
+{
+	(void)unused;
+	if (deletion.is_held || c->local.port != KAFKA_PORT || p->kind != PACKET_FRAME ||
+	    p->n < 2 || p->at[0] != 0 || p->at[1] != API_DELETE_SHARE_GROUP_STATE)
+		return false;
+	deletion.from = c->peer->machine->id;
+	deletion.to = c->machine->id;
+	return deletion.is_held = true;
+}
+
+/* A retry deletes the state, and the first request arrives when the group has a new one. */
+static void a_late_deletion_spares_the_next_state(struct stage *s)
+{
+	open_with(s, &usual);
+	leave_share_group(s, S0);
+	leave_share_group(s, S1);
+	deletion.is_held = false;
+	s->cluster->world->is_held = hold_first_deletion;
+	delete_share_group(s);
+	join_share_group(s, S0);
+	join_share_group(s, S1);
+	if (deletion.is_held) /* otherwise one broker is both coordinators */
+		net_heal(s->cluster->world, deletion.from, deletion.to);
+	pass_ms(s, 500);
+	acked(s, "M3", ALL);
+	close_share_group(s);
+}
+
 #define SCENE(name) { #name, name }
 const struct scene share_scenes[] = {
 	SCENE(the_log_start_passes_a_write_that_fails),
@@ -370,5 +409,6 @@ const struct scene share_scenes[] = {
 	SCENE(a_leader_dies_before_its_dead_letter_is_committed),
 	SCENE(the_last_delivery_ends_in_a_dead_letter),
 	SCENE(a_slow_read_costs_no_dead_letter_its_copy),
+	SCENE(a_late_deletion_spares_the_next_state),
 	{ NULL, NULL },
 };

@@ -305,6 +305,16 @@ void reset_share_offset(struct stage *s, int64_t offset)
 	stage_wait(s, is_reset_over, "", "the reset");
 }
 
+void delete_share_group(struct stage *s)
+{
+	struct sim_reset r = { .group = get_group(s),
+			       .kind = RESET_DELETE_GROUP,
+			       .until_us = s->cluster->world->now_us + 8 * SECOND };
+
+	expect(s, sim_share_admin_reset(sim_share_admin_find(s->cluster), &r), "no other reset");
+	stage_wait(s, is_reset_over, "", "the deletion");
+}
+
 static int find_loaded_coordinator(const struct stage *s)
 {
 	const struct sim_topic *t = cluster_find_topic(s->cluster, STR(SIM_SHARE_STATE_TOPIC));

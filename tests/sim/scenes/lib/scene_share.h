@@ -32,6 +32,7 @@ void hold_session(struct stage *, int consumer, int broker);
 void leave_share_group(struct stage *, int consumer); /* waits until its process has ended */
 void join_share_group(struct stage *, int consumer);  /* as a new process */
 void reset_share_offset(struct stage *, int64_t);     /* waits until the group is empty */
+void delete_share_group(struct stage *);              /* the same */
 
 int find_share_coordinator(struct stage *); /* W or V; waits until it has loaded the state */
 int64_t get_stored_start(struct stage *);   /* as __share_group_state has committed it */
