@@ -428,6 +428,9 @@ static void open_end(struct open_job *j)
 	p->log = j->log;
 	if (is_in_checkpoints(j) && j->err != ERR_EXISTS)
 		p->durable_start.offset = j->options.start_offset;
+	/* The directory may still be an earlier topic's, and the next topic would wait for ever. */
+	if (j->found && j->err && p->is_dropped)
+		removal_put_aside(s, j->found, p->topic_id);
 	/* If a stop came first, the log keeps its checkpoints, and may still need its recovery. */
 	if (j->found && (j->err != ERR_EXISTS || p->is_dropped))
 		atomic_store(&j->found->taken, true);

@@ -243,7 +243,7 @@ static void put_strays_aside(struct shard *s)
 		struct named n;
 
 		if (look_up(s, row, &n) && !is_of_now(s, row, &n))
-			removal_put_aside(s, row);
+			removal_put_aside(s, row, (struct uuid){ 0 });
 	}
 }
 

@@ -28,8 +28,9 @@ struct removal {
 	struct job job;
 	struct shard *shard;
 	const char *root;
-	int dir;              /* the same */
-	struct uuid topic_id; /* zero: whatever topic the directory belongs to */
+	int dir;               /* the same */
+	struct uuid topic_id;  /* zero: whatever topic the directory belongs to */
+	struct uuid spared_id; /* not zero: only if it names another topic than this */
 	struct uuid unique;
 	uint64_t key; /* in shard->leaving; 0: not there */
 	struct dirs_row *found;
@@ -151,7 +152,7 @@ void removal_of_outdated(struct shard *s, const struct dirs_row *row, struct tra
 	queue_rename(r);
 }
 
-void removal_put_aside(struct shard *s, struct dirs_row *row)
+void removal_put_aside(struct shard *s, struct dirs_row *row, struct uuid spared_id)
 {
 	struct removal *r;
 
@@ -159,6 +160,7 @@ void removal_put_aside(struct shard *s, struct dirs_row *row)
 		return;
 	r = removal_new(s, row->dir, (struct uuid){ { 0 } });
 	r->fate = LOGDIR_STRAY;
+	r->spared_id = spared_id;
 	r->found = row;
 	snprintf(r->name, sizeof(r->name), "%.*s", (int)row->name.n, row->name.at);
 	queue_rename(r);
@@ -316,6 +318,11 @@ static void rename_one(struct env *env, struct removal *r)
 		e = partition_meta_read(env, path, &id);
 		/* Never a directory that a later topic of this name has made since. */
 		if (!e && !uuid_eq(id, r->topic_id))
+			return;
+	}
+	if (!uuid_is_zero(r->spared_id)) {
+		e = partition_meta_read(env, path, &id);
+		if (!e && uuid_eq(id, r->spared_id))
 			return;
 	}
 	if (!e && r->draft) {

@@ -23,8 +23,9 @@ void removal_of_found(struct shard *, struct dirs_row *, struct uuid topic_id, i
 		      struct trash_draft *);
 /* Makes an outdated copy (second_copy.h) the draft's entry; if that fails it stays a -stray. */
 void removal_of_outdated(struct shard *, const struct dirs_row *, struct trash_draft *);
-/* Of a topic that is no more: it is renamed to -stray and stays, in case the metadata is wrong. */
-void removal_put_aside(struct shard *, struct dirs_row *);
+/* Of a topic that is no more: it is renamed to -stray and stays, in case the metadata is wrong.
+ * Unless `spared_id` is zero, that happens only if the directory names another topic. */
+void removal_put_aside(struct shard *, struct dirs_row *, struct uuid spared_id);
 /* Every second: ends the delay of those whose disk is short of space. */
 void removal_hurry(struct shard *);
 /* Process end: directories still waiting are found at start. */

@@ -71,7 +71,7 @@ void discard_found_replica(struct shard *s, struct dirs_row *row, struct uuid to
 	enum discard_verdict verdict = discard_decide(d.reason, d.evidence);
 
 	if (verdict == DISCARD_REFUSE) {
-		removal_put_aside(s, row);
+		removal_put_aside(s, row, (struct uuid){ 0 });
 		return;
 	}
 	log_replica(row->name, d, verdict);
