@@ -531,26 +531,22 @@ static bool lacks_dirs(const struct shard *s)
 	return self && self->lacks_dirs;
 }
 
-/* A log with holes and no checkpoint may have been compacted up to its active segment. */
-static int64_t find_compacted_end(const struct partition *p)
-{
-	return p->compacted_to == 0 && plog_has_holes(p->log)
-		       ? plog_segment_base(p->log, plog_end(p->log))
-		       : p->compacted_to;
-}
-
-/* After a crash the checkpoint of removed tombstones may be older than the last compaction.  A log
- * that may have lost its end has seen no tombstone behind it. */
+/* After a crash the checkpoints may be older than the last compaction, or not apply to this log:
+ * tombstones may be gone up to its active segment.  A log that may have lost its end has seen no
+ * tombstone behind it. */
 static void load_reconcile(const struct open_job *j)
 {
+	static const struct dirs_row none;
 	struct partition *p = j->p;
-	int64_t removed_to = j->found->tombstones_removed_to;
+	const struct dirs_row *saved = j->found && j->left == LEFT_OURS ? j->found : &none;
+	int64_t removed_to =
+		i64_max(saved->tombstones_removed_to, j->options.clean ? 0 : p->compacted_to);
 
-	if (!j->options.clean)
-		removed_to = i64_max(removed_to, find_compacted_end(p));
+	if ((!j->options.clean || saved == &none) && plog_has_holes(p->log))
+		removed_to = i64_max(removed_to, plog_segment_base(p->log, plog_end(p->log)));
 	if (j->options.is_vouched)
-		p->reconcile.checkpointed_high_watermark = j->found->high_watermark;
-	if (!j->options.is_vouched || j->found->high_watermark > plog_end(p->log))
+		p->reconcile.checkpointed_high_watermark = saved->high_watermark;
+	if (!j->options.is_vouched || saved->high_watermark > plog_end(p->log))
 		removed_to = i64_min(removed_to, plog_end(p->log));
 	p->reconcile.tombstones_removed_to = p->reconcile.expired_to = removed_to;
 }
@@ -578,8 +574,7 @@ static void opened(struct open_job *j)
 	p->compacted_to = j->found && j->left == LEFT_OURS
 				  ? i64_min(j->found->compacted_to, plog_end(p->log))
 				  : 0;
-	if (j->found && j->left == LEFT_OURS)
-		load_reconcile(j);
+	load_reconcile(j);
 	if ((j->err = j->producers_err))
 		return;
 	if (j->recovery.bytes_scanned > 0 || j->recovery.bytes_cut > 0)

@@ -1,6 +1,7 @@
 /* compaction.c - tables in logs.  Whatever is killed while segments are exchanged, each key's last
  * value is there afterwards, on every replica. */
 #include "broker/shard/partition/partition.h"
+#include "tests/sim/faults/restore.h"
 #include "tests/sim/scenes/lib/scene_move.h"
 #include "tests/sim/scenes/lib/scene_table.h"
 #include "tests/sim/scenes/lib/stage.h"
@@ -215,7 +216,42 @@ static void a_truncation_meets_an_exchange(struct stage *s)
 	expect_everywhere(s, "A2 B1 C1");
 }
 
+/* X removes a tombstone after its last checkpoint, and is killed.  Z's backup has the value. */
+static void restore_z_behind_a_killed_leader(struct stage *s, int min_isr)
+{
+	static const char *const records[] = { "B-", "A2", "A3", "A4" };
+
+	open_table(s, &(struct staging){ .min_isr = min_isr }, "delete.retention.ms=100");
+	acked(s, "B1", ALL);
+	pass_ms(s, 5);
+	acked(s, "A1", ALL);
+	pass_ms(s, 61000);
+	restore_take_backup(s->cluster, Z);
+	for (size_t i = 0; i < ARRAY_LEN(records); i++) {
+		pass_ms(s, 300);
+		acked(s, records[i], ALL);
+	}
+	wait_log(s, X, "A3 A4");
+	kill_node(s, Z);
+	wait_isr(s, "XY");
+	kill_node(s, Y);
+	wait_isr(s, "X");
+	kill_node(s, X);
+	restore_broker(s->cluster, Z, RESTORE_REPLACE);
+	start_node(s, X);
+	wait_leader(s, X);
+	start_node(s, Z);
+	wait_isr(s, "XZ");
+	wait_log(s, Z, "A3 A4");
+}
+
+static void a_kill_hides_no_removed_tombstone(struct stage *s)
+{
+	restore_z_behind_a_killed_leader(s, 1);
+}
+
 const struct scene compaction_scenes[] = {
+	{ "a_kill_hides_no_removed_tombstone", a_kill_hides_no_removed_tombstone },
 	{ "a_truncation_meets_an_exchange", a_truncation_meets_an_exchange },
 	{ "a_tombstone_waits_for_a_replica_round_after_round",
 	  a_tombstone_waits_for_a_replica_round_after_round },
