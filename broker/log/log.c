@@ -36,6 +36,7 @@ enum err plog_open(struct env *env, const struct plog_options *o, struct plog **
 			e = ERR_OK; /* its files stay open until there is space */
 	}
 	if (e != ERR_OK) {
+		rec->ran_out = plog_ran_out(l);
 		plog_drop(l);
 		return e;
 	}

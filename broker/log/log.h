@@ -41,6 +41,7 @@ struct plog_recovery {
 	 * acknowledged may be missing here: the replica must not lead before it has fetched that
 	 * again.  Later starts say so again until the log has grown past it.  -1: none. */
 	int64_t corrupt_offset, bytes_quarantined;
+	bool ran_out; /* with ERR_IO: plog_ran_out of the log, which is gone */
 };
 struct plog_options {
 	const char *dir;         /* .../<topic>-<partition>; created when missing */

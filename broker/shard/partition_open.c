@@ -440,7 +440,8 @@ static void open_end(struct open_job *j)
 		p->state = PARTITION_OFFLINE; /* it never was there */
 	} else if (j->err) {
 		p->state = PARTITION_OFFLINE;
-		if (plog_is_shortage(j->err) || (p->log && plog_ran_out(p->log)))
+		if (plog_is_shortage(j->err) || j->recovery.ran_out ||
+		    (p->log && plog_ran_out(p->log)))
 			dirs_unsettle(s->broker->dirs, p->dir);
 		else
 			dirs_fail(s->broker->dirs, p->dir);
