@@ -6,6 +6,7 @@
 #include "broker/log/format/epoch_file.h"
 #include "broker/log/journal/journal_format.h"
 #include "broker/log/state.h"
+#include "broker/log/txn_checksums.h"
 
 static void take_name(void *arg, const struct file_name *);
 static int by_base(const void *, const void *);
@@ -40,6 +41,7 @@ static void take_name(void *arg, const struct file_name *name)
 	names->has_holes |= plog_holes_is_name(name->name);
 	names->is_lowered |= plog_lowered_is_name(name->name);
 	names->has_epochs |= strcmp(name->name, EPOCH_FILE) == 0;
+	names->has_txn_checksums |= strcmp(name->name, TXN_CHECKSUMS_FILE) == 0;
 	names->has_journal_id |= strcmp(name->name, JOURNAL_ID_FILE) == 0;
 	if (name->is_dir || !segment_name(name->name, &base, &suffix) ||
 	    strlen(suffix) >= sizeof(f->suffix))

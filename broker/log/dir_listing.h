@@ -16,6 +16,7 @@ struct plog_names {
 	bool has_holes;
 	bool is_lowered; /* see recovery_point.c */
 	bool has_epochs;
+	bool has_txn_checksums;
 	bool has_journal_id; /* see journal/log_journal.h */
 };
 

@@ -76,6 +76,8 @@ void partition_load(struct job *job)
 		j->err = load(j, &names);
 	j->options.names = NULL;
 	plog_names_free(&names);
+	mem_free(j->aborts.verified.v);
+	j->aborts = (struct loaded_aborts){ 0 };
 }
 
 static int32_t find_saved_epoch(void *arg, int64_t offset)
@@ -97,7 +99,7 @@ static enum err complete_producers(struct open_job *j)
 		p->doubts_producers = true;
 	}
 	/* A kill has interrupted a truncation, or a power loss has taken the log's end. */
-	p->doubts_producers |= j->last_abort >= plog_end(j->log);
+	p->doubts_producers |= j->aborts.last_marker >= plog_end(j->log);
 	aborts_cut(p, plog_end(j->log));
 	e = partition_rebuild_now(p, j->log);
 	return plog_is_shortage(e) ? ERR_OK : e; /* retried before the first append */
@@ -123,14 +125,8 @@ static enum err load(struct open_job *j, struct plog_names *names)
 	if ((e = persist_load_producers(env, &j->p->producers, j->path, names, INT64_MAX,
 					&j->snapshot)))
 		return e;
-	e = aborts_load(env, j->p, j->path, names, j->snapshot, &j->last_abort);
-	if (e == ERR_CORRUPT) {
-		j->snapshot = -1; /* its markers tell the same */
-		producers_clear(&j->p->producers);
-		aborted_cut(&j->p->aborted, 0);
-	} else if (e) {
+	if ((e = aborts_load(env, j->p, j->path, names, j->snapshot, &j->aborts)))
 		return e;
-	}
 	j->next = j->snapshot;
 	/* What was not known to be flushed is scanned anyway, so epochs are learnt from there, too:
 	 * the file may lack the last ones. */
@@ -150,6 +146,8 @@ static enum err load(struct open_job *j, struct plog_names *names)
 	if (plog_start(j->log) == plog_end(j->log))
 		epoch_cache_truncate_end(&j->p->epochs, 0);
 	j->producers_err = complete_producers(j);
+	if (!j->producers_err && j->aborts.is_damaged)
+		j->producers_err = aborts_restore(env, j->p, j->log, j->path, &j->aborts);
 	return ERR_OK;
 }
 

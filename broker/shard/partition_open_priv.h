@@ -2,6 +2,7 @@
  * shard; partition_load.c does the work, on a thread of the pool. */
 #pragma once
 #include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/aborts.h"
 #include "broker/shard/partition/partition.h"
 
 enum open_state {
@@ -34,7 +35,7 @@ struct open_job {
 	struct uuid stray_id;   /* for a directory that does not say whose it is */
 	int64_t snapshot;       /* offset of the producer snapshot that was loaded; -1 */
 	int64_t next;           /* up to here the producers are known; -1: nothing is */
-	int64_t last_abort;     /* the highest marker in the .txnindex files; -1 */
+	struct loaded_aborts aborts;
 	bool is_of_before;      /* the replica was assigned before this process began */
 	bool has_gap;           /* records are missing before that */
 	int64_t image_offset;   /* of the metadata that assigned the replica */

@@ -3,6 +3,7 @@
  *
  *   segments            as common/wire/segment_check.h has it, and each ends where the next begins
  *   .txnindex, .snapshot, leader-epoch-checkpoint, partition.metadata     can be read
+ *   .txnindex           matches its checksum, if it has one (txn_checksums.h)
  *   the directory's checkpoints     can be read; no log is gone, or ends before its recovery point
  *
  * What a start after a crash mends by itself is no fault: a last write that was interrupted, and

@@ -9,6 +9,7 @@
 #include "broker/log/format/producer_file.h"
 #include "broker/log/segment.h"
 #include "broker/log/format/txn_index.h"
+#include "broker/log/txn_checksums.h"
 #include "common/wire/segment_check.h"
 
 #define DIGITS 20
@@ -125,6 +126,40 @@ static void check_txns(struct look *k, const char *name)
 		tell(k, name, verify_text(e, "an entry is malformed"));
 }
 
+/* check_txns reports a file that is malformed or cannot be read. */
+static void check_txn_checksum(struct look *k, const struct txn_checksum *c)
+{
+	struct aborted_txn *txns = NULL;
+	char name[DIGITS + sizeof(".txnindex")], *at;
+	int32_t n_txns;
+	size_t n;
+	enum err e;
+
+	snprintf(name, sizeof(name), "%020lld.txnindex", (long long)c->base);
+	e = small_file_read(k->v->env, k->log->dir, name, FILE_MAX, &at, &n);
+	if (e == ERR_NOT_FOUND)
+		tell(k, name, "it is missing, but its segment has aborted transactions");
+	else if (!e && !txn_index_decode((const uint8_t *)at, n, &txns, &n_txns) &&
+		 !txn_checksum_matches(c, txns, n_txns))
+		tell(k, name, "it does not match its checksum in " TXN_CHECKSUMS_FILE);
+	mem_free(txns);
+	mem_free(at);
+}
+
+static void check_txn_checksums(struct look *k)
+{
+	struct txn_checksums all = { 0 };
+	struct plog_names names;
+	enum err e = plog_names_read(k->v->env, k->log->dir, &names);
+
+	if (e || txn_checksums_read(k->v->env, k->log->dir, &names, &all))
+		tell(k, TXN_CHECKSUMS_FILE, "it cannot be read");
+	for (int32_t i = 0; i < all.n; i++)
+		check_txn_checksum(k, &all.v[i]);
+	mem_free(all.v);
+	plog_names_free(&names);
+}
+
 static void check_producers(struct look *k, const char *name, int64_t offset)
 {
 	struct producer_row *rows;
@@ -155,6 +190,8 @@ static void check_small_files(struct look *k)
 			check_txns(k, k->names.v[i].name);
 		else if (base_of(k->names.v[i].name, ".snapshot", &at))
 			check_producers(k, k->names.v[i].name, at);
+	if (verify_has(&k->names, TXN_CHECKSUMS_FILE) && !k->v->unfit && !is_exchanging(k))
+		check_txn_checksums(k);
 }
 
 /* ---- a segment ------------------------------------------------------------------------------- */

@@ -102,6 +102,20 @@ out:
 	return e;
 }
 
+bool small_file_has_content(struct env *env, const char *dir, const char *name, const void *at,
+			    size_t size)
+{
+	bool is_equal;
+	char *stored;
+	size_t n;
+
+	if (small_file_read(env, dir, name, size, &stored, &n))
+		return false;
+	is_equal = n == size && memcmp(stored, at, n) == 0;
+	mem_free(stored);
+	return is_equal;
+}
+
 enum err small_file_remove(struct env *env, const char *dir, const char *name)
 {
 	char path[SMALL_PATH_MAX];

@@ -20,6 +20,9 @@ must_check enum err small_file_sync(struct env *, const char *dir, const char *n
 /* *at: heap, NUL terminated, the caller's; *n without the NUL.  ERR_NOT_FOUND; ERR_LIMIT. */
 must_check enum err small_file_read(struct env *, const char *dir, const char *name, size_t max,
 				    char **at, size_t *n);
+/* False also if it cannot be read. */
+bool small_file_has_content(struct env *, const char *dir, const char *name, const void *at,
+			    size_t n);
 must_check enum err small_file_remove(struct env *, const char *dir, const char *name);
 /* What stands behind a key of a small JSON object, without quotes; empty: nothing. */
 struct str small_file_value(struct str text, const char *quoted_key);

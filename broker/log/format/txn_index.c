@@ -34,20 +34,6 @@ enum err txn_index_write(struct env *env, const char *dir, const struct txn_inde
 	return was_current ? env->files->sync_dir(env, dir) : ERR_OK;
 }
 
-static bool has_content(struct env *env, const char *dir, const char *name, const uint8_t *at,
-			size_t size)
-{
-	bool is_equal;
-	char *stored;
-	size_t n;
-
-	if (small_file_read(env, dir, name, FILE_MAX, &stored, &n))
-		return false;
-	is_equal = n == size && memcmp(stored, at, n) == 0;
-	mem_free(stored);
-	return is_equal;
-}
-
 static enum err write_one(struct env *env, const char *dir, const struct txn_index_row *v,
 			  int32_t n, bool *was_current)
 {
@@ -59,7 +45,7 @@ static enum err write_one(struct env *env, const char *dir, const struct txn_ind
 	for (int32_t i = 0; i < n; i++, to += TXN_INDEX_ROW_BYTES)
 		txn_index_entry(&v[i].txn, to);
 	name_of(name, v->segment);
-	*was_current = has_content(env, dir, name, at, size);
+	*was_current = small_file_has_content(env, dir, name, at, size);
 	e = *was_current ? ERR_OK : small_file_write(env, dir, name, at, size);
 	mem_free(at);
 	return e;

@@ -136,6 +136,7 @@ struct partition {
 	struct producer_sync sync;
 	struct aborted aborted;  /* aborts.h */
 	int64_t aborts_saved;    /* those with a marker below are in their files */
+	bool had_txn_checksums;  /* that file may exist since the start */
 	uint32_t epochs_saved; /* version on disk */
 	uint32_t epochs_deferred; /* version that adds to it only an epoch without records */
 	bool is_saving_epochs;

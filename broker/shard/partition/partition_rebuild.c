@@ -141,6 +141,20 @@ enum err partition_rebuild_now(struct partition *p, struct plog *log)
 	return e;
 }
 
+/* From no snapshot: compaction may have removed the marker of a transaction that is open in one. */
+enum err partition_replay_aborts(const struct partition *p, struct plog *log, struct aborted *found)
+{
+	struct rebuild r;
+	enum err e;
+
+	rebuild_begin(&r, p);
+	r.has_holes = true; /* a gap must not end a transaction */
+	e = plog_replay(log, 0, replay_batch, &r);
+	producers_fini(&r.producers);
+	*found = r.aborted;
+	return e;
+}
+
 /* ---- a rebuild by itself --------------------------------------------------------------------- */
 
 static bool begin_change(struct log_change *c)

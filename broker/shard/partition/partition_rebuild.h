@@ -8,6 +8,9 @@
 must_check enum err partition_know_producers(struct partition *);
 /* The same, blocking, for a job that has the whole partition: it is being opened or closed. */
 must_check enum err partition_rebuild_now(struct partition *, struct plog *);
+/* Likewise blocking: the aborted transactions that the log's batches alone show. */
+must_check enum err partition_replay_aborts(const struct partition *, struct plog *,
+					    struct aborted *);
 /* Notes a batch as it stands in a log, without questions; a control batch is whole. */
 void partition_note(struct partition *, const struct batch *, int64_t now_ms);
 void partition_noted(struct partition *, const struct producer_append *); /* it was appended */

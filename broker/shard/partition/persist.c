@@ -23,6 +23,7 @@ struct producers_job {
 	struct list node; /* of the partition's saves; the first is under way */
 	struct partition *p;
 	struct producers_copy *copy;
+	bool is_checksums_only;
 	enum err err;
 };
 
@@ -111,7 +112,11 @@ static void submit_save(struct mail *mail)
 	if (log_change_defer(j->p, mail))
 		return;
 	partition_path(j->p, j->copy->dir); /* a move may have changed it */
-	j->copy->aborts = aborts_unsaved(j->p, j->copy->offset, &j->copy->n_aborts);
+	if (j->is_checksums_only)
+		j->copy->offset = j->p->aborts_saved;
+	else
+		j->copy->aborts = aborts_unsaved(j->p, j->copy->offset, &j->copy->n_aborts);
+	producers_copy_add_checksums(j->copy, j->p, j->p->log);
 	partition_submit(j->p, &j->job);
 }
 
@@ -124,18 +129,35 @@ static void begin_save(struct partition *p)
 }
 
 /* One after the other: two may write the same .txnindex, and the later one has more rows. */
-void persist_producers(struct partition *p, int64_t offset)
+static void queue_save(struct partition *p, struct producers_copy *copy, bool is_checksums_only)
 {
 	struct producers_job *j = mem_alloc(sizeof(*j));
 	bool is_first = !persist_is_busy(p);
 
 	j->job = (struct job){ .work = producers_work, .done = producers_done, .lane = LANE_BULK };
 	j->p = p;
-	j->copy = producers_copy(p, offset);
+	j->copy = copy;
+	j->is_checksums_only = is_checksums_only;
 	p->n_jobs++;
 	list_push_back(&p->saves, &j->node);
 	if (is_first)
 		begin_save(p);
+}
+
+void persist_producers(struct partition *p, int64_t offset)
+{
+	queue_save(p, producers_copy(p, offset), false);
+}
+
+void persist_abort_checksums(struct partition *p)
+{
+	struct producers_copy *copy;
+
+	if (!aborts_may_have_checksums(p))
+		return;
+	copy = mem_alloc(sizeof(*copy));
+	copy->offset = p->aborts_saved;
+	queue_save(p, copy, true);
 }
 
 bool persist_is_busy(const struct partition *p)
@@ -152,7 +174,8 @@ static void producers_work(struct job *job)
 {
 	struct producers_job *j = CONTAINER_OF(job, struct producers_job, job);
 
-	j->err = producers_copy_write(job->home, j->copy);
+	j->err = j->is_checksums_only ? producers_copy_write_aborts(job->home, j->copy)
+				      : producers_copy_write(job->home, j->copy);
 }
 
 static void end_save(struct producers_job *j)
@@ -172,8 +195,8 @@ static void producers_done(struct job *job)
 	struct partition *p = j->p;
 
 	/* Without this snapshot a start has more of the log to read; see retention.c. */
-	p->lacks_producers |= j->err != ERR_OK;
-	if (!j->err)
+	p->lacks_producers |= j->err != ERR_OK && !j->is_checksums_only;
+	if (!j->err && !j->is_checksums_only)
 		aborts_saved(p, j->copy->offset);
 	if (j->err && !p->is_dropped && !partition_note_full(p, j->err))
 		partition_fail(p, j->err);

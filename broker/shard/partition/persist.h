@@ -14,6 +14,7 @@ void persist_epochs(struct partition *); /* when they changed since the last tim
  * be learnt from the batches after a crash. */
 int64_t persist_recovery_point(const struct partition *);
 void persist_producers(struct partition *, int64_t offset); /* their state just before `offset` */
+void persist_abort_checksums(struct partition *); /* after closed segments were replaced */
 /* Some of these are not written yet: nobody else may write or remove their files, or cut the
  * log. */
 bool persist_is_busy(const struct partition *);

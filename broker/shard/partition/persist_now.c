@@ -51,7 +51,7 @@ static enum err persist_producers_beside(struct partition *p, const struct plog 
 	if (e)
 		return e;
 	c = producers_copy(p, plog_end(p->log));
-	c->aborts = aborts_all(p, copy, &c->n_aborts);
+	producers_copy_add_aborts(c, p, copy);
 	snprintf(c->dir, sizeof(c->dir), "%s", dir);
 	e = producers_copy_write(p->shard->env, c);
 	producers_copy_free(c);
@@ -67,8 +67,8 @@ enum err persist_producers_unsynced(struct partition *p)
 	if (e)
 		return e;
 	c = producers_copy(p, plog_end(p->log));
-	c->aborts = aborts_all(p, p->log, &c->n_aborts);
-	e = txn_index_write(env, c->dir, c->aborts, c->n_aborts);
+	producers_copy_add_aborts(c, p, p->log);
+	e = producers_copy_write_aborts(env, c);
 	if (!e)
 		e = producer_file_put(env, c->dir, c->offset, c->rows, c->n);
 	producers_copy_free(c);
@@ -92,16 +92,40 @@ struct producers_copy *producers_copy(const struct partition *p, int64_t offset)
 	return c;
 }
 
+/* A partition that never had an aborted transaction has no file to write or remove. */
+void producers_copy_add_checksums(struct producers_copy *c, const struct partition *p,
+				  const struct plog *log)
+{
+	c->updates_checksums = aborts_may_have_checksums(p);
+	if (c->updates_checksums)
+		c->checksums = txn_checksums_compute(log, p->aborted.v, p->aborted.n, c->offset);
+}
+
+void producers_copy_add_aborts(struct producers_copy *c, const struct partition *p,
+			       const struct plog *log)
+{
+	c->aborts = aborts_all(p, log, &c->n_aborts);
+	producers_copy_add_checksums(c, p, log);
+}
+
 void producers_copy_free(struct producers_copy *c)
 {
+	mem_free(c->checksums.v);
 	mem_free(c->aborts);
 	mem_free(c);
+}
+
+enum err producers_copy_write_aborts(struct env *env, const struct producers_copy *c)
+{
+	enum err e = txn_index_write(env, c->dir, c->aborts, c->n_aborts);
+
+	return e || !c->updates_checksums ? e : txn_checksums_write(env, c->dir, &c->checksums);
 }
 
 /* The aborts first: below a snapshot nobody looks for their markers. */
 enum err producers_copy_write(struct env *env, const struct producers_copy *c)
 {
-	enum err e = txn_index_write(env, c->dir, c->aborts, c->n_aborts);
+	enum err e = producers_copy_write_aborts(env, c);
 
 	return e ? e : producer_file_write(env, c->dir, c->offset, c->rows, c->n);
 }

@@ -3,6 +3,7 @@
 #pragma once
 #include "broker/log/format/producer_file.h"
 #include "broker/log/format/txn_index.h"
+#include "broker/log/txn_checksums.h"
 #include "broker/shard/partition/partition.h"
 
 /* Of producers and aborted transactions just before `offset`, for a snapshot of them. */
@@ -10,11 +11,20 @@ struct producers_copy {
 	int64_t offset;
 	struct txn_index_row *aborts; /* heap */
 	int32_t n_aborts;
+	struct txn_checksums checksums;
+	bool updates_checksums;
 	int32_t n;
 	char dir[PARTITION_PATH_MAX];
 	struct producer_row rows[];
 };
 struct producers_copy *producers_copy(const struct partition *, int64_t offset);
+/* Adds the checksums of the aborted transactions, by the segments of that log. */
+void producers_copy_add_checksums(struct producers_copy *, const struct partition *,
+				  const struct plog *);
+/* The same, and the rows of all its segments. */
+void producers_copy_add_aborts(struct producers_copy *, const struct partition *,
+			       const struct plog *);
+must_check enum err producers_copy_write_aborts(struct env *, const struct producers_copy *);
 must_check enum err producers_copy_write(struct env *, const struct producers_copy *);
 void producers_copy_free(struct producers_copy *);
 

@@ -10,6 +10,7 @@
 
 #include "broker/log/holes.h"
 #include "broker/shard/partition/aborts.h"
+#include "broker/shard/partition/persist.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/tasks/scrubbing.h"
@@ -276,6 +277,9 @@ static void end_exchange(struct exchange_run *x, enum err e)
 	struct compact_run *r = CONTAINER_OF(x, struct compact_run, exchange);
 
 	r->must_clear = e == ERR_OK;
+	if (e == ERR_OK && !r->p->is_dropped && r->p->state == PARTITION_OPEN &&
+	    !r->p->shard->is_stopping)
+		persist_abort_checksums(r->p);
 	compaction_exchanged(r->round, e);
 	if (e != ERR_OK)
 		end(r);

@@ -148,7 +148,7 @@ static struct move_swap *copy_state(const struct move *m)
 	s->start = plog_start(p->log);
 	s->done_order = p->copy.done_order;
 	s->producers = producers_copy(p, m->end);
-	s->producers->aborts = aborts_all(p, m->future.log, &s->producers->n_aborts);
+	producers_copy_add_aborts(s->producers, p, m->future.log);
 	snprintf(s->producers->dir, sizeof(s->producers->dir), "%s/%s", s->dirs->v[m->dir].path,
 		 m->name);
 	s->n_epochs = p->epochs.n;

@@ -10,7 +10,6 @@
 
 #include "broker/log/retention.h"
 #include "broker/shard/dirs/dirs.h"
-#include "broker/shard/partition/aborts.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/persist.h"
@@ -125,7 +124,7 @@ static bool begin_step(struct log_change *c)
 	discard_begin_expiry(&r->expiry, p);
 	if (needs_snapshot && !doubt) {
 		r->snapshot = producers_copy(p, plog_end(p->log));
-		r->snapshot->aborts = aborts_all(p, p->log, &r->snapshot->n_aborts);
+		producers_copy_add_aborts(r->snapshot, p, p->log);
 		r->lacks_snapshot = p->lacks_producers;
 	}
 	return true;
