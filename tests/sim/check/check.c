@@ -335,6 +335,10 @@ static void restart_truth(struct spot *s)
 	const struct view *v = s->view;
 	struct truth *truth = s->truth;
 
+	if (s->p->replica.log_start < truth->local_start) {
+		truth->former_start = i64_max(truth->former_start, truth->local_start);
+		truth->lowering_epoch = s->p->replica.leader_epoch;
+	}
 	truth->high_watermark = truth->n = truth->local_start = s->p->replica.log_start;
 	truth->log_start = spot_get_start(s);
 	truth->base = i64_min(truth->base, truth->n);

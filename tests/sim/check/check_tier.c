@@ -82,10 +82,21 @@ static int64_t find_retained(const struct cluster *c, const struct sim_topic *t,
 	return -1;
 }
 
+/* A log that is opened with its start from before an unclean election has deleted none of the
+ * records that have those offsets now. */
+static int64_t get_previous_start(const struct spot *s)
+{
+	bool is_reopened = s->view->log_end < 0;
+
+	return is_reopened && epoch_cache_latest(&s->p->epochs) < s->truth->lowering_epoch
+		       ? s->truth->former_start
+		       : s->view->log_start;
+}
+
 void check_local_start(const struct spot *s)
 {
 	const struct remote_log *r = cluster_get_remote(s->c, s->topic, s->number);
-	int64_t from = i64_max(s->view->log_start, r ? r->end : 0);
+	int64_t from = i64_max(get_previous_start(s), r ? r->end : 0);
 	int64_t lost = find_retained(s->c, s->topic, s->number, from, s->p->replica.log_start);
 
 	if (lost >= 0)

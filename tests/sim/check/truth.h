@@ -81,6 +81,9 @@ struct truth {
 	int64_t appended_bytes;                /* of all batches, committed or not */
 	int64_t switched_off_end;              /* the highest end of a remote log that was closed */
 	uint64_t newest_segment_id;
+	/* Unclean leaders have lowered local_start from former_start, last in lowering_epoch. */
+	int64_t former_start;
+	int32_t lowering_epoch;
 };
 
 static inline struct fact *truth_at(const struct truth *t, int64_t offset)
