@@ -237,6 +237,15 @@ bool reconcile_is_ineligible(const struct partition *p, int32_t follower)
 							: replica_isr_count(r) >= r->min_isr;
 }
 
+/* An empty log has no epoch to compare.  After an accepted loss its start may be that of the lost
+ * log, and it would join the ISR without the records that have the lower offsets now. */
+bool reconcile_skips_records(const struct partition *p, int32_t follower, int64_t follower_end,
+			     int32_t follower_epoch)
+{
+	return follower_epoch < 0 && follower_end > p->replica.log_start &&
+	       gather_facts(p).metadata->loss_epoch > 0 && reconcile_is_ineligible(p, follower);
+}
+
 /* The comparison empties the follower's log, so a replica that may be elected is spared it unless
  * its records are known to differ.  Its last epoch may have no records. */
 bool reconcile_needs_store(const struct partition *p, int32_t follower, int32_t follower_epoch)

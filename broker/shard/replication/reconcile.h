@@ -23,6 +23,9 @@ bool reconcile_has_uncompared_tail(const struct partition *, int64_t leader_star
 				   bool is_ineligible);
 /* Leader: is the follower known to be in neither the ISR nor the ELR? */
 bool reconcile_is_ineligible(const struct partition *, int32_t follower);
+/* Leader, for a follower's fetch.  True: the follower must begin again at the log start. */
+bool reconcile_skips_records(const struct partition *, int32_t follower, int64_t follower_end,
+			     int32_t follower_epoch);
 /* Process end. */
 void reconcile_free(struct partition *);
 /* Leader, for a follower's fetch that diverges.  True: the follower must not truncate. */

@@ -215,6 +215,19 @@ static void tell_divergence(const struct read_call *c, struct read_op *op, struc
 	op->error = KERR_LEADER_NOT_AVAILABLE;
 }
 
+/* The fetch does not count, and gets its response at once.  Followers of 0.3.0 would not go back,
+ * and send no probes. */
+static bool send_back_to_start(const struct read_call *c, struct read_op *op,
+			       const struct partition *p)
+{
+	if (c->replica < 0 || !op->is_probe ||
+	    !reconcile_skips_records(p, c->replica, op->offset, op->last_fetched_epoch))
+		return false;
+	tell_offsets(c, op, p);
+	op->is_ineligible = op->has_more = true;
+	return true;
+}
+
 /* A fetch at N proves that the follower holds everything below N: count it before reading, and
  * never a fetch that was told to diverge (KAFKA-13141) or that does not know our epoch. */
 static void count_fetch(const struct read_call *c, const struct read_op *op, struct partition *p)
@@ -378,6 +391,8 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	if (op->error == KERR_NONE && !op->is_cold && op->offset > r->log_end)
 		op->error = KERR_OFFSET_OUT_OF_RANGE;
 	if (op->error != KERR_NONE)
+		return;
+	if (send_back_to_start(c, op, p))
 		return;
 	if (c->stage == READ_FIRST && c->replica >= 0 && op->leader_epoch == r->leader_epoch)
 		count_fetch(c, op, p);

@@ -50,7 +50,7 @@ struct read_op {
 	struct fetch_response_producers *producers; /* heap, likewise; NULL: none */
 	int64_t tombstones_removed_to; /* with has_holes: see reconcile.h */
 	bool has_holes; /* for a follower: offsets may be missing between batches */
-	bool is_ineligible; /* for a follower whose log ends at our start: see reconcile.h */
+	bool is_ineligible; /* for a follower that may have to restart its log: reconcile.h */
 	bool has_more;  /* there are records behind `offset`, whether or not it was given any */
 	bool has_rest;  /* there are records behind `data` */
 	bool is_cold;   /* its records are being loaded, or its log is lent (cold_read.h) */
