@@ -80,10 +80,12 @@ bool local_log_continues_remote(const struct partition *p)
 		return true;
 	if (plog_end(p->log) < remote->end)
 		return false;
-	if (remote->n_segments == 0 || plog_start(p->log) >= remote->end)
+	if (remote->n_segments == 0)
 		return true;
-	own = epoch_cache_at(&p->epochs, remote->end - 1);
 	uploaded = remote_log_get_segment(remote, remote->n_segments - 1).last_epoch;
+	if (plog_start(p->log) >= remote->end) /* epochs never fall, even across a gap */
+		return p->epochs.n == 0 || epoch_cache_latest(&p->epochs) >= uploaded;
+	own = epoch_cache_at(&p->epochs, remote->end - 1);
 	return own == uploaded || own < 0 || uploaded < 0;
 }
 

@@ -44,6 +44,11 @@ by scene/aborted_records_stay_hidden_in_the_store
 mutant an_index_lacks_its_aborted_transactions broker/shard/tier/upload.c 's/copy_aborted\(u, &p->aborted\);//'
 by scene/an_unclean_leader_continues_the_remote_log
 mutant a_diverged_log_continues_the_remote_log broker/shard/tier/local_log.c 's/return own == uploaded/return true/'
+by scene/an_unclean_leader_starts_above_the_remote_log
+mutant an_older_log_leads_above_the_remote_log broker/shard/tier/local_log.c 's/p->epochs.n == 0 \|\|/true ||/'
+by scene/an_empty_follower_starts_above_an_unclean_leader
+mutant an_empty_follower_joins_above_the_leaders_start broker/shard/replication/reconcile.c \
+	's/return follower_epoch < 0 &&/return false \&\& follower_epoch < 0 \&\&/'
 by scene/a_producer_outlives_its_local_records
 mutant local_retention_writes_no_producer_snapshot broker/shard/tasks/retention.c \
 	's/plog_set_config\(log, &r->expiry.allowed\);//'

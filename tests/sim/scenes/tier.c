@@ -353,6 +353,87 @@ static void an_unclean_leader_continues_the_remote_log(struct stage *s)
 	s->has_reached_step = s->step == 0;
 }
 
+/* X has trimmed its log to offset 3 before tiering began.  Y, which has only M1, is elected. */
+static void elect_below_trimmed_start(struct stage *s, bool is_emptied)
+{
+	open_stage(s, &(struct staging){ .rf = 2, .is_unclean = true, .has_store = true });
+	set_topic_config(s, "remote.copy.interval.ms", "100");
+	acked(s, "M1", ALL);
+	kill_node(s, Y);
+	wait_isr(s, "X");
+	acked(s, "L1", ALL);
+	acked(s, "L2", ALL);
+	if (!is_emptied)
+		acked(s, "L3", ALL);
+	delete_below(s, 3);
+	kill_node(s, X);
+	start_node(s, Y);
+	wait_leader(s, Y);
+	set_topic_config(s, "remote.storage.enable", "true");
+}
+
+/* X's log starts above the remote end, or in the second step at it, and is older than the store. */
+static void an_unclean_leader_starts_above_the_remote_log(struct stage *s)
+{
+	elect_below_trimmed_start(s, false);
+	upload_record(s, "M2");
+	if (s->step > 0)
+		upload_record(s, "M3");
+	kill_node(s, Y);
+	start_node(s, X);
+	wait_leader(s, X);
+	upload_record(s, "M4");
+	kill_node(s, X);
+	start_node(s, X);
+	wait_leader(s, X);
+	expect_log(s, X, "M4");
+	start_node(s, Y);
+	wait_whole(s);
+	close_tiered(s, 0);
+	s->has_reached_step = s->step == 0;
+}
+
+/* Y's first records are not uploaded yet when X, which starts above them, joins and then leads. */
+static void a_follower_starts_above_an_unclean_leader(struct stage *s)
+{
+	elect_below_trimmed_start(s, false);
+	begin_outage(s);
+	acked(s, "M2", ALL);
+	if (s->step > 0) {
+		acked(s, "M3", ALL);
+		acked(s, "M4", ALL);
+	}
+	start_node(s, X);
+	wait_whole(s);
+	expect_everywhere(s, s->step > 0 ? "M1 M2 M3 M4" : "M1 M2");
+	kill_node(s, Y);
+	wait_leader(s, X);
+	end_outage(s);
+	start_node(s, Y);
+	wait_uploaded(s);
+	close_tiered(s, 0);
+	s->has_reached_step = s->step == 0;
+}
+
+/* X has trimmed all its records, so its log has no epoch to compare after the restart.  It ends
+ * where Y's does, or in the second step below. */
+static void an_empty_follower_starts_above_an_unclean_leader(struct stage *s)
+{
+	elect_below_trimmed_start(s, true);
+	begin_outage(s);
+	acked(s, "M2", ALL);
+	acked(s, "M3", ALL);
+	if (s->step > 0)
+		acked(s, "M4", ALL);
+	start_node(s, X);
+	wait_whole(s);
+	expect_everywhere(s, s->step > 0 ? "M1 M2 M3 M4" : "M1 M2 M3");
+	end_outage(s);
+	wait_uploaded(s);
+	close_tiered(s, 0);
+	s->has_reached_step = s->step == 0;
+}
+
 /* ---- deleted topics ------------------------------------------------------------------------- */
 
 static void an_undeleted_topic_has_its_remote_records(struct stage *s)
@@ -407,6 +488,11 @@ const struct scene tier_scenes[] = {
 	{ "a_producer_outlives_its_local_records", a_producer_outlives_its_local_records },
 	{ "an_unclean_leader_continues_the_remote_log",
 	  an_unclean_leader_continues_the_remote_log },
+	{ "an_unclean_leader_starts_above_the_remote_log",
+	  an_unclean_leader_starts_above_the_remote_log },
+	{ "a_follower_starts_above_an_unclean_leader", a_follower_starts_above_an_unclean_leader },
+	{ "an_empty_follower_starts_above_an_unclean_leader",
+	  an_empty_follower_starts_above_an_unclean_leader },
 	{ "an_undeleted_topic_has_its_remote_records", an_undeleted_topic_has_its_remote_records },
 	{ "the_index_of_a_deletion_arrives_after_the_undelete",
 	  the_index_of_a_deletion_arrives_after_the_undelete },
