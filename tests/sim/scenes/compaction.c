@@ -250,7 +250,15 @@ static void a_kill_hides_no_removed_tombstone(struct stage *s)
 	restore_z_behind_a_killed_leader(s, 1);
 }
 
+/* X's high watermark stays at its checkpoint until Z is in sync. */
+static void an_old_watermark_hides_no_removed_tombstone(struct stage *s)
+{
+	restore_z_behind_a_killed_leader(s, 2);
+}
+
 const struct scene compaction_scenes[] = {
+	{ "an_old_watermark_hides_no_removed_tombstone",
+	  an_old_watermark_hides_no_removed_tombstone },
 	{ "a_kill_hides_no_removed_tombstone", a_kill_hides_no_removed_tombstone },
 	{ "a_truncation_meets_an_exchange", a_truncation_meets_an_exchange },
 	{ "a_tombstone_waits_for_a_replica_round_after_round",
