@@ -181,7 +181,7 @@ def lists_name_a_coordinator_that_cannot_load():
             toggle_gzip(topic)
         c.weir("local", "up", check=False)
         for noun, kind in topics.values():
-            wait_for(lambda: refuses(noun, kind), 30, f"weir {noun} list to name the coordinator")
+            wait_for(lambda noun=noun, kind=kind: refuses(noun, kind), 30, f"weir {noun} list to name the coordinator")
         c.weir("local", "down")
         for topic in topics:    # the cluster's last check of all files would report the damage
             toggle_gzip(topic)

@@ -322,7 +322,7 @@ const struct cmd log_commands[] = {
 	  "check every file in a stopped broker's log directories; needs no server",
 	  "DIR is one of log.dirs, or a partition directory in it. The command changes nothing\n"
 	  "and prints one row per fault; the exit code is 1 if there is any. A running broker\n"
-	  "checks and repairs only closed segments, about every two weeks. To repair a replica\n"
+	  "checks and repairs what it reads, and all else every two weeks. To repair a replica\n"
 	  "now, make sure that another one is in sync, stop the broker and move the partition\n"
 	  "directory away. The broker then fetches the partition again.",
 	  "weir log verify /var/lib/weir/broker-1", .json = "FaultList[file:str at:int? fault:str]",
