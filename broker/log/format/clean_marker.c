@@ -5,14 +5,21 @@
 
 #define TEXT_MAX 4096
 
-enum err clean_marker_write(struct env *env, const char *dir, int64_t broker_epoch)
+struct str clean_marker_format(char buf[CLEAN_MARKER_BYTES], int64_t broker_epoch)
 {
-	char buf[96];
 	struct text t;
 
-	text_init(&t, buf, sizeof(buf));
+	text_init(&t, buf, CLEAN_MARKER_BYTES);
 	text_printf(&t, "{\"version\":0,\"brokerEpoch\":%lld}", (long long)broker_epoch);
-	return small_file_write(env, dir, CLEAN_MARKER_FILE, t.at, t.n);
+	return (struct str){ t.at, t.n };
+}
+
+enum err clean_marker_write(struct env *env, const char *dir, int64_t broker_epoch)
+{
+	char buf[CLEAN_MARKER_BYTES];
+	struct str text = clean_marker_format(buf, broker_epoch);
+
+	return small_file_write(env, dir, CLEAN_MARKER_FILE, text.at, text.n);
 }
 
 enum err clean_marker_find(struct env *env, const char *dir, bool *found)

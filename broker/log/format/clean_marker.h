@@ -5,7 +5,9 @@
 #include "broker/log/format/small_file.h"
 
 #define CLEAN_MARKER_FILE ".kafka_cleanshutdown"
+#define CLEAN_MARKER_BYTES 96
 
+struct str clean_marker_format(char buf[CLEAN_MARKER_BYTES], int64_t broker_epoch);
 must_check enum err clean_marker_write(struct env *, const char *dir, int64_t broker_epoch);
 must_check enum err clean_marker_find(struct env *, const char *dir, bool *found);
 /* *found, and the broker epoch in it (-1 when it cannot be read).  On ERR_OK the marker is gone

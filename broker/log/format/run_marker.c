@@ -18,22 +18,24 @@ bool run_marker_works(struct env *env)
 	return !uuid_is_zero(boot_id(env));
 }
 
-/* Of the files that a clean stop writes before the marker; -1 if one cannot be read. */
+/* Continues the checksum; -1 if it is -1 already, or the file cannot be read. */
+static int64_t checksum_file(struct env *env, const char *dir, const char *name, int64_t crc)
+{
+	char *text;
+	size_t n;
+
+	if (crc < 0 || small_file_read(env, dir, name, CHECKPOINT_BYTES_MAX, &text, &n) != ERR_OK)
+		return -1;
+	crc = crc32c((uint32_t)crc, text, n);
+	mem_free(text);
+	return crc;
+}
+
+/* Of the files that a clean stop leaves; -1 if one cannot be read. */
 static int64_t checksum_stop_files(struct env *env, const char *dir)
 {
-	static const char *const names[] = { CLEAN_MARKER_FILE, CHECKPOINT_RECOVERY_POINT };
-	uint32_t crc = 0;
-
-	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-		char *text;
-		size_t n;
-
-		if (small_file_read(env, dir, names[i], CHECKPOINT_BYTES_MAX, &text, &n) != ERR_OK)
-			return -1;
-		crc = crc32c(crc, text, n);
-		mem_free(text);
-	}
-	return crc;
+	return checksum_file(env, dir, CHECKPOINT_RECOVERY_POINT,
+			     checksum_file(env, dir, CLEAN_MARKER_FILE, 0));
 }
 
 static bool has_other_stop_files(struct env *env, const char *dir, struct str marker)
@@ -104,6 +106,23 @@ enum err run_marker_renew(struct env *env, const char *dir)
 		return e;
 	/* A registration on another thread has changed it: the next checkpoint renews that one. */
 	return now.broker_epoch == was.broker_epoch ? env->files->rename(env, fresh, path) : ERR_OK;
+}
+
+/* The directory is synced because run_marker_renew leaves its rename unsynced. */
+enum err run_marker_prepare_stop(struct env *env, const char *dir, int64_t clean_epoch)
+{
+	char path[SMALL_PATH_MAX], buf[CLEAN_MARKER_BYTES];
+	struct str clean = clean_marker_format(buf, clean_epoch);
+	struct run_marker was;
+	int64_t checksum;
+	enum err e = run_marker_read(env, dir, &was);
+
+	if (e || !was.was_running)
+		return e;
+	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
+	checksum = checksum_file(env, dir, CHECKPOINT_RECOVERY_POINT, crc32c(0, clean.at, clean.n));
+	e = write_marker(env, path, was.broker_epoch, false, checksum);
+	return e ? e : env->files->sync_dir(env, dir);
 }
 
 /* If both fail, the next start takes the directory for a copy, and its replicas catch up first. */

@@ -34,7 +34,10 @@ struct run_marker {
 must_check enum err run_marker_read(struct env *, const char *dir, struct run_marker *);
 /* Replaces a valid marker by an equal one in a new file.  After an error the old one stays. */
 must_check enum err run_marker_renew(struct env *, const char *dir);
-/* After the clean-shutdown marker was written; durable. */
+/* Before the clean-shutdown marker with that epoch is written, so that no crash leaves it beside
+ * the marker of a running broker, as a copy does.  Durable. */
+must_check enum err run_marker_prepare_stop(struct env *, const char *dir, int64_t clean_epoch);
+/* After the clean-shutdown marker was written, in case that step has failed; durable. */
 void run_marker_stop(struct env *, const char *dir);
 must_check enum err run_marker_remove(struct env *, const char *dir);
 /* Replaces the marker with an empty one, so that a copy of the directory is still recognised. */

@@ -397,14 +397,18 @@ void dirs_mark_clean(struct env *env, struct dirs *d, int64_t broker_epoch)
 {
 	for (int i = 0; i < d->n; i++) {
 		struct dir *dir = &d->v[i];
+		int64_t epoch = broker_epoch >= 0 ? broker_epoch : dir->previous_epoch;
 		enum err e;
 
 		if (!dirs_check(d, i) || atomic_load(&dir->is_unsettled) ||
 		    !remove_journal(env, d, i) || !(dir->was_clean || is_recovered(d, i)))
 			continue;
+		if (run_marker_prepare_stop(env, dir->path, epoch) == ERR_IO) {
+			dirs_fail(d, i);
+			continue;
+		}
 		atomic_store(&dir->has_clean_marker, true); /* even a failed write may leave it */
-		e = clean_marker_write(env, dir->path,
-				       broker_epoch >= 0 ? broker_epoch : dir->previous_epoch);
+		e = clean_marker_write(env, dir->path, epoch);
 		if (e == ERR_OK)
 			run_marker_stop(env, dir->path);
 		if (e != ERR_OK && e != ERR_NOFILES && e != ERR_NOSPACE)

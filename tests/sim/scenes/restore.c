@@ -284,6 +284,48 @@ static void a_failure_during_a_stop_is_no_sign_of_a_copy(struct stage *s)
 	expect_log(s, X, "M2");
 }
 
+static void note_step(void *stage, void *unused)
+{
+	(void)unused;
+	((struct stage *)stage)->has_reached_step = true;
+}
+
+/* From that step on the disk takes no change, as if the process had ended there. */
+static void interrupt_stop(struct stage *s, bool loses_power)
+{
+	struct disk *disk;
+
+	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1, .min_isr = 1 });
+	disk = stage_machine(s, X)->disk;
+	acked(s, "M1", ALL);
+	acked(s, "M2", ALL);
+	delete_below(s, 1);
+	pass_ms(s, 61000); /* until only the checkpoint has the log start */
+	stop_node(s, X);   /* M2 is synced */
+	start_node(s, X);
+	wait_leader(s, X);
+	disk_plan_power_loss(disk, s->step, note_step, s, NULL);
+	stop_node(s, X);
+	pass_ms(s, 1);
+	expect(s, s->has_reached_step || s->step > 0, "a disk operation to interrupt");
+	disk_plan_power_loss(disk, 0, NULL, NULL, NULL);
+	if (loses_power)
+		disk_power_loss(disk);
+	start_node(s, X);
+	wait_leader(s, X);
+	expect_log(s, X, "M2");
+}
+
+static void a_kill_at_each_step_of_a_stop_is_no_sign_of_a_copy(struct stage *s)
+{
+	interrupt_stop(s, false);
+}
+
+static void an_outage_at_each_step_of_a_stop_is_no_sign_of_a_copy(struct stage *s)
+{
+	interrupt_stop(s, true);
+}
+
 const struct scene restore_scenes[] = {
 	{ "a_copy_over_a_stopped_broker_does_not_lead",
 	  a_copy_over_a_stopped_broker_does_not_lead },
@@ -311,5 +353,9 @@ const struct scene restore_scenes[] = {
 	  deleted_records_of_a_leader_still_conflict },
 	{ "a_failure_during_a_stop_is_no_sign_of_a_copy",
 	  a_failure_during_a_stop_is_no_sign_of_a_copy },
+	{ "a_kill_at_each_step_of_a_stop_is_no_sign_of_a_copy",
+	  a_kill_at_each_step_of_a_stop_is_no_sign_of_a_copy },
+	{ "an_outage_at_each_step_of_a_stop_is_no_sign_of_a_copy",
+	  an_outage_at_each_step_of_a_stop_is_no_sign_of_a_copy },
 	{ NULL, NULL },
 };

@@ -388,6 +388,26 @@ TEST(a_stopped_run_marker_covers_only_the_files_of_its_stop)
 	fakefs_fini(&fs);
 }
 
+TEST(a_prepared_stop_covers_only_its_own_clean_marker)
+{
+	struct checkpoint_row row = { STR("orders"), 0, 7 };
+	struct fakefs fs;
+	struct run_marker run;
+
+	fakefs_init(&fs, 1);
+	EXPECT_OK(run_marker_write(&fs.env, DIR_PATH, 17));
+	EXPECT_OK(checkpoint_write(&fs.env, DIR_PATH, CHECKPOINT_RECOVERY_POINT, &row, 1));
+	EXPECT_OK(run_marker_prepare_stop(&fs.env, DIR_PATH, 17));
+	EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
+	EXPECT_EQ(run.broker_epoch, 17);
+	for (int64_t epoch = 17; epoch <= 18; epoch++) {
+		EXPECT_OK(clean_marker_write(&fs.env, DIR_PATH, epoch));
+		EXPECT_OK(run_marker_read(&fs.env, DIR_PATH, &run));
+		EXPECT_EQ(run.was_running, epoch != 17);
+	}
+	fakefs_fini(&fs);
+}
+
 TEST(adoption_removes_the_run_marker_of_an_earlier_use)
 {
 	struct fakefs fs;
