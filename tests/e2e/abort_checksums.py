@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""abort_checksums.py - a start notices a .txnindex that was damaged while the broker was down, and rebuilds it."""
+"""abort_checksums.py - a damaged .txnindex is rebuilt by a start or a compaction, and costs no record."""
 import os
 import signal
 import sys
@@ -98,6 +98,19 @@ def a_compacted_log_is_protected_and_replayed():
         start(c)
         expect_eq(read_committed(c), ["a+", "c+", "d", "b", "e"], "the committed records after another compaction")
         expect_eq(count_replays(c), 1, "replays")
+
+
+@test
+def compaction_ignores_and_repairs_an_index_damaged_under_a_running_broker():
+    with Cluster(1, CONF) as c:
+        c.create("t", rf=1, segment_bytes=SEGMENT_BYTES, **{**COMPACTED, "delete_retention_ms": 3600000})
+        write(start_producer(c), "a+", "X", "b", "Y", "c+", "d")
+        wait_saved(c, "d")
+        intact = find_index(c).read_bytes()
+        flip(find_index(c), ROW + 17, 2)    # Y now begins at b
+        c.weir("topics", "compact", "t", timeout=60)
+        expect_eq(read_committed(c), ["a+", "b", "c+", "d"], "the committed records")
+        expect_eq(find_index(c).read_bytes(), intact, "the index")
 
 
 @test

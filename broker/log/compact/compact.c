@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-enum stage { STAGE_TXNS, STAGE_COUNT, STAGE_INDEX, STAGE_GROUP, STAGE_COPY };
+enum stage { STAGE_HOLES, STAGE_COUNT, STAGE_INDEX, STAGE_GROUP, STAGE_COPY };
 
 struct round {
 	struct compaction is;
@@ -40,7 +40,7 @@ struct round {
 	char dir[];
 };
 
-static void load_txns(struct round *);
+static void load_holes(struct round *);
 static void count(struct round *);
 static void begin_index(struct round *);
 static void index_some(struct round *);
@@ -80,6 +80,7 @@ struct compaction *compaction_new(struct plog *l, struct env *env, const struct 
 	r->map.seed[0] = prng_u64(&env->prng);
 	r->map.seed[1] = prng_u64(&env->prng);
 	compact_txns_init(&r->txns, r->map.seed[0]);
+	compact_txns_add(&r->txns, o->aborted, o->n_aborted);
 	compact_read_init(&r->in, (size_t)o->buffer_bytes / 2);
 	compact_write_init(&r->out, &r->home, (size_t)o->buffer_bytes / 2);
 	r->filter = compact_filter_new();
@@ -116,7 +117,7 @@ void compaction_work(struct compaction *c, int64_t bytes)
 	ASSERT(c->state == COMPACTION_ON);
 	do {
 		switch (r->stage) {
-		case STAGE_TXNS: load_txns(r); break;
+		case STAGE_HOLES: load_holes(r); break;
 		case STAGE_COUNT: count(r); break;
 		case STAGE_INDEX: index_some(r); break;
 		case STAGE_GROUP: begin_group(r); break;
@@ -138,37 +139,10 @@ static void fail(struct round *r, enum err e)
 	r->is.state = COMPACTION_FAILED;
 }
 
-/* Of a transaction that is aborted later, too: its data may lie in what is compacted now. */
-static void load_txns(struct round *r)
+static void load_holes(struct round *r)
 {
-	enum err e = holes_adopted(r->env, r->dir, &r->adopted);
-
-	for (int32_t i = 0; i < r->n && !e; i++) {
-		char path[SEGMENT_PATH_MAX];
-		struct file *file;
-		int64_t n = 0;
-		size_t got = 0;
-		uint8_t *bytes;
-
-		segment_path(path, &r->home, r->v[i].base, ".txnindex");
-		e = r->env->files->open(r->env, path, FILE_READ, &file);
-		if (e == ERR_NOT_FOUND) {
-			e = ERR_OK;
-			continue;
-		}
-		if (e != ERR_OK)
-			break;
-		e = file->ops->size(file, &n);
-		bytes = mem_alloc((size_t)n + 1);
-		if (e == ERR_OK)
-			e = file->ops->read(file, bytes, (size_t)n, 0, &got);
-		if (e == ERR_OK && !compact_txns_load(&r->txns, bytes, got))
-			e = ERR_CORRUPT;
-		mem_free(bytes);
-		file_put(file);
-	}
 	r->is.upto = r->extent.from;
-	fail(r, e);
+	fail(r, holes_adopted(r->env, r->dir, &r->adopted));
 	r->i = r->extent.first_dirty;
 	r->stage = STAGE_COUNT;
 }

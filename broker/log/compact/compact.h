@@ -30,6 +30,10 @@ struct compact_order {
 	double map_load;
 	struct compact_producer *producers; /* by id; heap, moved */
 	int32_t n_producers;
+	/* All of the log, by marker; compaction_new copies them.  The .txnindex files are not read,
+	 * because they may be damaged: a round writes them anew from these. */
+	const struct aborted_txn *aborted;
+	int32_t n_aborted;
 };
 struct compact_counts {
 	int64_t bytes_before, bytes_after; /* of the segments that were exchanged */

@@ -36,19 +36,10 @@ static void add(struct aborted_txn **v, int32_t *n, int32_t *cap, const struct a
 	(*v)[(*n)++] = *txn;
 }
 
-bool compact_txns_load(struct compact_txns *t, const uint8_t *at, size_t n)
+void compact_txns_add(struct compact_txns *t, const struct aborted_txn *v, int32_t n)
 {
-	struct aborted_txn *v;
-	int32_t more;
-	bool is_ok = txn_index_decode(at, n, &v, &more) == ERR_OK;
-
-	for (int32_t i = 0; i < more && is_ok; i++) {
-		is_ok = t->n == 0 || v[i].last_offset > t->v[t->n - 1].last_offset;
-		if (is_ok)
-			add(&t->v, &t->n, &t->cap, &v[i]);
-	}
-	mem_free(v);
-	return is_ok;
+	for (int32_t i = 0; i < n; i++)
+		add(&t->v, &t->n, &t->cap, &v[i]);
 }
 
 enum compact_txn compact_txns_pass(struct compact_txns *t, const struct batch *b)

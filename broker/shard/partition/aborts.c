@@ -199,7 +199,7 @@ static enum err rewrite_files(struct env *env, const struct partition *p, const 
 	return e;
 }
 
-/* Compaction reads the files, so it waits while a full disk keeps them from being corrected. */
+/* Compaction and scrubbing wait while a full disk keeps the files from being corrected. */
 enum err aborts_restore(struct env *env, struct partition *p, struct plog *log, const char *dir,
 			const struct loaded_aborts *loaded)
 {

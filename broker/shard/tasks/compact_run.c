@@ -84,6 +84,8 @@ static void begin_round(struct compact_run *r)
 		.buffer_bytes = i64_max(c->cleaner_buffer_bytes / threads, 1024),
 		.map_load =
 			c->cleaner_load >= 0.1 && c->cleaner_load <= 0.95 ? c->cleaner_load : 0.9,
+		.aborted = p->aborted.v,
+		.n_aborted = p->aborted.n,
 	};
 
 	if (o.may_forget)

@@ -93,10 +93,7 @@ static struct batch again(struct rig *r)
 
 static void abort_7(struct rig *r, int64_t from, int64_t to)
 {
-	uint8_t entry[TXN_INDEX_ROW_BYTES];
-
-	txn_index_entry(&(struct aborted_txn){ 7, from, to, to + 1 }, entry);
-	EXPECT(compact_txns_load(&r->txns, entry, sizeof(entry)));
+	compact_txns_add(&r->txns, &(struct aborted_txn){ 7, from, to, to + 1 }, 1);
 }
 
 TEST(an_aborted_transaction_goes_and_its_marker_later)
