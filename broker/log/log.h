@@ -67,6 +67,9 @@ struct plog_options {
 	void *arg;
 };
 
+/* Finishes or discards an interrupted exchange of segments, as plog_open would, and updates the
+ * names.  For a caller that reads the segments' other files first.  Blocks. */
+must_check enum err plog_settle_exchanges(struct env *, const char *dir, struct plog_names *);
 /* Both block.  plog_close flushes everything and finishes the indexes; it writes no clean marker.
  * Neither plog_close nor plog_drop may be called between plog_flush_begin and plog_flush_end. */
 must_check enum err plog_open(struct env *, const struct plog_options *, struct plog **,

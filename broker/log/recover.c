@@ -221,6 +221,30 @@ static enum err tidy(struct plog *l, struct plog_names *known, struct plog_names
 	return e;
 }
 
+static bool has_swap(const struct plog_names *names)
+{
+	for (int32_t i = 0; i < names->n; i++)
+		if (str_has_suffix(str_of(names->v[i].suffix), STR(".swap")))
+			return true;
+	return false;
+}
+
+enum err plog_settle_exchanges(struct env *env, const char *dir, struct plog_names *names)
+{
+	size_t dir_n = strlen(dir) + 1;
+	struct plog *l;
+	enum err e;
+
+	if (!has_swap(names))
+		return ERR_OK;
+	l = mem_alloc(sizeof(*l) + dir_n); /* tidy needs only the place of a log */
+	memcpy(l->dir, dir, dir_n);
+	l->home = (struct segment_home){ .env = env, .dir = l->dir };
+	e = tidy(l, NULL, names);
+	mem_free(l);
+	return e ? e : env->files->sync_dir(env, dir);
+}
+
 /* Missing or misshapen index files of closed segments; the last one is the caller's business. */
 static enum err reindex_missing(struct plog *l, const struct plog_names *names, int32_t i,
 				struct plog_recovery *rec)

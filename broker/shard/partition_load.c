@@ -125,6 +125,9 @@ static enum err load(struct open_job *j, struct plog_names *names)
 	if ((e = persist_load_producers(env, &j->p->producers, j->path, names, INT64_MAX,
 					&j->snapshot)))
 		return e;
+	/* A reader who is told of an abort whose marker is gone skips committed records. */
+	if ((e = plog_settle_exchanges(env, j->path, names)))
+		return e;
 	if ((e = aborts_load(env, j->p, j->path, names, j->snapshot, &j->aborts)))
 		return e;
 	j->next = j->snapshot;

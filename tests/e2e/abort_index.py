@@ -25,7 +25,7 @@ def start_producer(c):
 
 def write_transaction(p, name, commits, size=0):
     p.begin_transaction()
-    send_ok(p, "t", name.encode().ljust(size))
+    send_ok(p, "t", name.encode().ljust(size), key=name.encode())
     (p.commit_transaction if commits else p.abort_transaction)(60)
 
 
@@ -79,6 +79,36 @@ def an_interrupted_exchange_keeps_aborted_records_hidden():
             path.rename(f"{path}.swap")
         c.restart(1)
         expect_eq(read_committed(c), ["first", "second"], "the committed records")
+
+
+@test
+def an_interrupted_exchange_keeps_no_abort_whose_marker_it_removed():
+    """A consumer that is told of that abort skips the producer's committed records."""
+    with Cluster(1, CONF) as c:
+        c.create("t", rf=1, segment_bytes=SEGMENT_BYTES, cleanup_policy="compact", min_cleanable_dirty_ratio=1, delete_retention_ms=0)
+        directory = Path(c.log_dir(1, "t"))
+        index = directory / ("0" * 20 + ".txnindex")
+        p = start_producer(c)
+        write_transaction(p, "first", True, LARGE)
+        write_transaction(p, "aborted", False)
+        write_transaction(p, "second", True)
+        roll_segment(c, p, "third")
+        rows = index.read_bytes()
+
+        def remove_marker():
+            write_transaction(p, "last", True)
+            c.weir("topics", "compact", "t", timeout=60)
+            return not index.read_bytes()
+        wait_for(remove_marker, 60, "the removal of the marker")
+        expect_eq(read_committed(c)[:3], ["first", "second", "third"], "the committed records")
+        c.kill(1)
+        for suffix in ".log", ".index", ".timeindex", ".txnindex":
+            index.with_suffix(suffix).rename(index.with_suffix(suffix + ".swap"))
+        index.with_suffix(".log").touch()    # in the place of the old segment
+        index.write_bytes(rows)
+        c.restart(1)
+        c.wait_leader("t")
+        expect_eq(read_committed(c)[:3], ["first", "second", "third"], "the committed records after the start")
 
 
 @test
