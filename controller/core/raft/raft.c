@@ -72,6 +72,12 @@ void raft_set_election_timeout(struct raft *r, int64_t min_ms, int64_t max_ms)
 	r->o.election_max_ms = max_ms;
 }
 
+void raft_postpone_election(struct raft *r, int64_t now_ms)
+{
+	ASSERT(r->role != RAFT_LEADER);
+	r->deadline_ms = i64_max(r->deadline_ms, now_ms + r->o.heartbeat_ms);
+}
+
 void raft_set_stalled(struct raft *r, int32_t peer, bool is_stalled)
 {
 	for (int32_t i = 0; i < r->n_peers; i++)

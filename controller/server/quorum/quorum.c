@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "common/base/log.h"
+#include "controller/core/raft/raft_timing.h"
 #include "controller/server/mlog/mlog_disk.h"
 
 #define APPEND_BYTES (1 << 20)
@@ -304,6 +305,8 @@ enum raft_verdict quorum_step(struct quorum *q, struct raft_event *ev)
 	if (q->phase != QUORUM_RUNNING)
 		return RAFT_NOT_LEADER;
 	ev->now_ms = env_mono_ms(q->env);
+	if (quorum_blocks_sole_voter(q))
+		raft_postpone_election(&q->raft, ev->now_ms);
 	raft_step(&q->raft, ev, &q->fx);
 	verdict = q->fx.verdict;
 	carry_out(q, ev, NULL, end);

@@ -148,6 +148,7 @@ int64_t quorum_read_certificate_end_ms(const struct env *); /* 0: it has none */
 void quorum_witness_start(struct quorum *);
 void quorum_witness_step(struct quorum *); /* after each step of raft */
 bool quorum_blocks_vote(const struct quorum *, const struct raft_msg *);
+bool quorum_blocks_sole_voter(const struct quorum *); /* from electing itself */
 /* quorum_admin.c */
 void quorum_settle_changes(struct quorum *);
 void quorum_drop_changes(struct quorum *);

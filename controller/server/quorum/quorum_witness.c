@@ -43,12 +43,26 @@ void quorum_note_committed(struct quorum *q, int64_t end, int64_t term)
 	q->witnessed_term = term;
 }
 
+static bool blocks_candidate(const struct quorum *q, int64_t end, int64_t term)
+{
+	return lacks_witnessed(q, end, term) ||
+	       (q->awaits_witness && env_mono_ms(q->env) < q->led_ms + WITNESS_WAIT_MS);
+}
+
 bool quorum_blocks_vote(const struct quorum *q, const struct raft_msg *m)
 {
-	if (m->kind != RAFT_PRE_VOTE && m->kind != RAFT_VOTE)
-		return false;
-	return lacks_witnessed(q, m->vote.end, m->vote.end_term) ||
-	       (q->awaits_witness && env_mono_ms(q->env) < q->led_ms + WITNESS_WAIT_MS);
+	return (m->kind == RAFT_PRE_VOTE || m->kind == RAFT_VOTE) &&
+	       blocks_candidate(q, m->vote.end, m->vote.end_term);
+}
+
+/* It sends no request that could be dropped, and its log may be a copy from before the others got
+ * their votes.  A controller that is configured alone starts without this delay. */
+bool quorum_blocks_sole_voter(const struct quorum *q)
+{
+	const struct raft *r = &q->raft;
+
+	return !q->o->is_sole && r->role != RAFT_LEADER && r->voters.set.n == 1 &&
+	       raft_is_voter(r) && blocks_candidate(q, r->log.end, raft_log_end_term(&r->log));
 }
 
 bool quorum_lacks_committed(const struct quorum *q)

@@ -19,5 +19,5 @@ mutant a_leader_trusts_what_a_follower_once_had controller/core/raft/raft_leader
 	's/p->match = 0;/return;/'
 by scene/a_restored_follower_catches_up
 mutant voters_ignore_what_brokers_have_seen controller/server/quorum/quorum_witness.c \
-	's/return lacks_witnessed\(q, m->vote\.end, m->vote\.end_term\) \|\|/return/'
+	's/return lacks_witnessed\(q, end, term\) \|\|/return (void)end, (void)term,/'
 by scene/a_restored_and_a_lagging_controller_elect_nobody

@@ -204,6 +204,45 @@ static void a_restored_and_a_lagging_controller_elect_nobody(struct stage *s)
 	expect_everywhere(s, "M1 M2");
 }
 
+/* By its copy it needs nobody's vote. */
+static void restore_former_sole_voter(struct stage *s, bool is_active)
+{
+	struct controller_copy copy;
+	int sole, second, third;
+
+	open_stage(s, &three);
+	wait_whole(s);
+	sole = wait_active(s, -1);
+	second = standby(s, sole);
+	third = standby(s, second);
+	take_vote(s, second);
+	take_vote(s, third);
+	copy = copy_of(s, sole);
+	give_vote(s, second);
+	give_vote(s, third);
+	if (!is_active) {
+		kill_node(s, sole);
+		(void)wait_active(s, sole);
+		start_node(s, sole);
+	}
+	wait_whole(s);
+	restore(s, sole, copy, false);
+	pass_ms(s, SESSIONS_MS);
+	wait_whole(s);
+	(void)replace_leader(s);
+	acked(s, "M1", ALL);
+}
+
+static void a_copy_of_a_sole_voter_does_not_elect_itself(struct stage *s)
+{
+	restore_former_sole_voter(s, true);
+}
+
+static void a_copy_of_a_sole_voter_follows_the_new_leader(struct stage *s)
+{
+	restore_former_sole_voter(s, false);
+}
+
 const struct scene history_scenes[] = {
 	{ "a_restored_controller_is_refused_and_recovered",
 	  a_restored_controller_is_refused_and_recovered },
@@ -216,5 +255,9 @@ const struct scene history_scenes[] = {
 	{ "a_restored_follower_catches_up", a_restored_follower_catches_up },
 	{ "a_restored_and_a_lagging_controller_elect_nobody",
 	  a_restored_and_a_lagging_controller_elect_nobody },
+	{ "a_copy_of_a_sole_voter_does_not_elect_itself",
+	  a_copy_of_a_sole_voter_does_not_elect_itself },
+	{ "a_copy_of_a_sole_voter_follows_the_new_leader",
+	  a_copy_of_a_sole_voter_follows_the_new_leader },
 	{ 0 },
 };
