@@ -10,6 +10,7 @@
 #include "broker/log/log.h"
 #include "broker/log/format/meta_properties.h"
 #include "broker/log/format/producer_file.h"
+#include "broker/log/txn_checksums.h"
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
 #include "common/base/log.h"
@@ -110,6 +111,23 @@ static void open_twice(struct fakefs *fs, const struct plog_options *first)
 		return;
 }
 
+/* With a valid checksum, so that the entries are reached. */
+static void read_abort_checksums(struct fakefs *fs, const uint8_t *at, size_t n)
+{
+	uint8_t *sealed = mem_alloc(n + 4);
+	struct txn_checksums all;
+	struct plog_names names;
+
+	memcpy(sealed, at, n);
+	store_be32(sealed + n, crc32c(0, at, n));
+	fakefs_put(fs, DIR_PATH "/" TXN_CHECKSUMS_FILE, sealed, (int64_t)n + 4);
+	ASSERT(plog_names_read(&fs->env, DIR_PATH, &names) == ERR_OK);
+	if (txn_checksums_read(&fs->env, DIR_PATH, &names, &all) == ERR_OK)
+		mem_free(all.v);
+	plog_names_free(&names);
+	mem_free(sealed);
+}
+
 /* The other parsers of the directory see the same bytes. */
 static void small_files(struct fakefs *fs, const uint8_t *at, size_t n)
 {
@@ -130,6 +148,7 @@ static void small_files(struct fakefs *fs, const uint8_t *at, size_t n)
 	if (producer_file_read(&fs->env, DIR_PATH, 3, &producers, &rows) == ERR_OK)
 		mem_free(producers);
 	(void)!meta_properties_read(&fs->env, DIR_PATH, &meta);
+	read_abort_checksums(fs, at, n);
 }
 
 static void ignore_fault(void *arg, const char *path, int64_t at, const char *what)
