@@ -497,12 +497,7 @@ enum err plog_find_end(struct plog *l, int64_t *whole)
 		index_close(ix);
 	log_walk_init(&hop, s->file, segment_entry_ok(s, &last) ? last.value : 0, s->bytes,
 		      s->base);
-	while ((state = log_walk_next(&hop)) == LOG_WALK_BATCH) {
-		if (batch_newest_ms(&hop.batch) <= s->max_time_ms)
-			continue;
-		s->max_time_ms = hop.batch.max_timestamp_ms;
-		s->max_time_offset = batch_last_offset(&hop.batch);
-	}
+	state = segment_raise_max_time(s, &hop);
 	*whole = hop.at;
 	l->end = hop.next_offset;
 	return state == LOG_WALK_FAILED ? hop.err : ERR_OK;

@@ -35,13 +35,20 @@ static enum err newest_of(struct plog *l, int32_t i, int64_t now_ms, int64_t *ou
 	if (s->max_time_ms < 0 && s->timeless_since_ms == 0)
 		s->timeless_since_ms = now_ms;
 	*out_ms = s->max_time_ms >= 0 ? s->max_time_ms : s->timeless_since_ms;
-	return ERR_OK;
+	if (!s->has_unread_times || i + 1 == l->n)
+		return ERR_OK;
+	/* Keeping it until a repair could fill the disk; the next segment bounds its age. */
+	if ((e = segment_max_time(&l->home, ++s)) == ERR_OK)
+		*out_ms = i64_max(*out_ms, s->max_time_ms);
+	return e;
 }
 
 /* Does newest_of need no index for this segment? */
 static bool is_age_known(const struct plog *l, int32_t i)
 {
 	while (l->v[i].max_time_ms != TIME_UNKNOWN && ages_with_next(l, i))
+		i++;
+	if (l->v[i].has_unread_times && i + 1 < l->n)
 		i++;
 	return l->v[i].max_time_ms != TIME_UNKNOWN;
 }
@@ -95,7 +102,7 @@ static enum err confirm_expired(struct plog *l, int64_t now_ms, int32_t *n)
 	for (int left = CONFIRMATIONS_MAX; i < *n && left > 0 && !e; i++) {
 		struct segment *s = &l->v[i];
 
-		if (s->is_time_confirmed || s->max_time_ms < 0 || plog_segment_is_trimmed(l, i))
+		if (s->is_time_checked || s->max_time_ms < 0 || plog_segment_is_trimmed(l, i))
 			continue;
 		e = segment_confirm_max_time(&l->home, s);
 		left--;

@@ -115,12 +115,7 @@ static enum err note_times(struct segment *s, int64_t at)
 	if (e != ERR_OK)
 		return e;
 	log_walk_init(&hop, s->file, i < 0 ? 0 : from.value, at, s->base);
-	while (log_walk_next(&hop) == LOG_WALK_BATCH) {
-		if (batch_newest_ms(&hop.batch) <= s->max_time_ms)
-			continue;
-		s->max_time_ms = hop.batch.max_timestamp_ms;
-		s->max_time_offset = batch_last_offset(&hop.batch);
-	}
+	(void)segment_raise_max_time(s, &hop);
 	return hop.err;
 }
 

@@ -58,7 +58,7 @@ void segment_init(struct segment *s, int64_t base, int64_t bytes)
 		.bytes = bytes,
 		.max_time_ms = TIME_UNKNOWN,
 		.max_time_offset = -1,
-		.is_time_confirmed = bytes == 0,
+		.is_time_checked = bytes == 0,
 	};
 	index_init(&s->index[INDEX_OFFSET], INDEX_OFFSET, base);
 	index_init(&s->index[INDEX_TIME], INDEX_TIME, base);
@@ -280,6 +280,14 @@ void segment_prepare_indexes(const struct segment_home *home, struct segment *s,
 	}
 }
 
+static void note_time(struct segment *s, const struct batch *batch)
+{
+	if (batch_newest_ms(batch) > s->max_time_ms) {
+		s->max_time_ms = batch->max_timestamp_ms;
+		s->max_time_offset = batch_last_offset(batch);
+	}
+}
+
 /* The entry names the last offset of the batch that begins at `at`, as Kafka's does. */
 void segment_note(const struct segment_home *home, struct segment *s, struct segment_writer *w,
 		  const struct batch *view, int64_t at)
@@ -287,10 +295,7 @@ void segment_note(const struct segment_home *home, struct segment *s, struct seg
 	ASSERT(s->max_time_ms != TIME_UNKNOWN);
 	if (at == 0 && !w->must_not_wait)
 		show_indexes(home, s);
-	if (batch_newest_ms(view) > s->max_time_ms) {
-		s->max_time_ms = view->max_timestamp_ms;
-		s->max_time_offset = batch_last_offset(view);
-	}
+	note_time(s, view);
 	if (w->since_entry_bytes > w->interval_bytes) {
 		struct index_entry entry = { batch_last_offset(view), at };
 
@@ -518,37 +523,34 @@ enum err segment_max_time(const struct segment_home *home, struct segment *s)
 	return e;
 }
 
-/* True: the walk has met a younger record. */
-static bool raise_max_time(struct segment *s, struct log_walk *hop)
+enum log_walk_state segment_raise_max_time(struct segment *s, struct log_walk *hop)
 {
-	int64_t before_ms = s->max_time_ms;
+	enum log_walk_state state;
 
-	while (log_walk_next(hop) == LOG_WALK_BATCH)
-		if (batch_newest_ms(&hop->batch) > s->max_time_ms) {
-			s->max_time_ms = hop->batch.max_timestamp_ms;
-			s->max_time_offset = batch_last_offset(&hop->batch);
-		}
-	return s->max_time_ms > before_ms;
+	while ((state = log_walk_next(hop)) == LOG_WALK_BATCH)
+		note_time(s, &hop->batch);
+	return state;
 }
 
 /* A damaged entry differs from its batch.  If entries are missing, the last batches are younger. */
 enum err segment_confirm_max_time(const struct segment_home *home, struct segment *s)
 {
 	int64_t indexed_ms = s->max_time_ms;
-	bool was_open = s->file != NULL;
+	bool was_open = s->file != NULL, is_whole;
 	struct log_walk hop;
 	enum err e;
 
-	if (s->is_time_confirmed)
+	if (s->is_time_checked)
 		return ERR_OK;
 	e = segment_seek(home, s, i64_max(s->max_time_offset, s->base), &hop);
 	if (!e && batch_newest_ms(&hop.batch) != indexed_ms)
 		e = ERR_CORRUPT;
 	if (!e)
 		e = segment_walk_towards(home, s, s->base + INT32_MAX, &hop);
-	if (e != ERR_NOFILES && s->file && (e || raise_max_time(s, &hop))) {
+	is_whole = !e && segment_raise_max_time(s, &hop) == LOG_WALK_END;
+	if (e != ERR_NOFILES && s->file && (e || s->max_time_ms > indexed_ms)) {
 		segment_walk_from(home, s, 0, &hop);
-		(void)raise_max_time(s, &hop);
+		is_whole = segment_raise_max_time(s, &hop) == LOG_WALK_END;
 	}
 	if (s->max_time_ms > indexed_ms)
 		log_warn("log",
@@ -556,8 +558,11 @@ enum err segment_confirm_max_time(const struct segment_home *home, struct segmen
 			 F_Z("dir", home->dir), F_I64("segment", s->base));
 	if (!was_open && !s->dirty)
 		segment_close(s);
-	s->is_time_confirmed = e != ERR_NOFILES;
-	return s->is_time_confirmed ? ERR_OK : e;
+	if (e == ERR_NOFILES)
+		return e;
+	s->is_time_checked = true;
+	s->has_unread_times = !is_whole;
+	return ERR_OK;
 }
 
 static void add_time(const struct segment_home *home, struct segment *s, struct segment_writer *w)

@@ -44,7 +44,8 @@ struct segment {
 	uint32_t stamp; /* identifies it to snapshots (lookup.c); 0 in a new or replaced one */
 	bool dirty;     /* bytes not known to be on the device: keep the files open */
 	bool is_gone;   /* somebody took its .log away */
-	bool is_time_confirmed; /* max_time_ms is known not to be too low */
+	bool is_time_checked; /* max_time_ms was compared with the batches, */
+	bool has_unread_times; /* but damage hid some of them, which may be younger */
 };
 
 struct segment_writer {
@@ -121,8 +122,10 @@ must_check enum err segment_check_entry(const struct segment_home *, const struc
 /* Makes max_time_ms known. */
 must_check enum err segment_max_time(const struct segment_home *, struct segment *);
 /* Then compares it with the batches, since no checksum covers the time index, and raises it if it
- * is too low.  Blocks.  Damaged batches are no error. */
+ * is too low.  Blocks.  Damaged batches are no error: see has_unread_times. */
 must_check enum err segment_confirm_max_time(const struct segment_home *, struct segment *);
+/* Raises max_time_ms to that of the walk's remaining batches.  Returns how the walk ended. */
+enum log_walk_state segment_raise_max_time(struct segment *, struct log_walk *);
 /* Removes the files of indexes that could not be written, so that the next start rebuilds them. */
 must_check enum err segment_drop_broken(const struct segment_home *, struct segment *);
 /* Rebuilds the indexes of a closed segment.  They get their names only once they are durable,

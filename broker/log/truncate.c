@@ -229,7 +229,7 @@ static enum err cut_active(struct plog *l, int64_t offset)
 			e = cut_index(l, INDEX_TIME, INDEX_BY_OFFSET, hop.batch.base_offset);
 		s->bytes = hop.at;
 		s->max_time_ms = TIME_UNKNOWN;
-		s->is_time_confirmed = false;
+		s->is_time_checked = s->has_unread_times = false;
 		end = i64_min(offset, hop.batch.base_offset);
 	}
 	if (e != ERR_OK && e != ERR_NOT_FOUND) /* not found: only later segments reached that far */

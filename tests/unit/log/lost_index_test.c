@@ -88,6 +88,37 @@ TEST(a_damaged_time_index_deletes_no_record_early)
 	}
 }
 
+static void damage_batch_header(struct kit *k, int offset)
+{
+	const char *path = KIT_DIR "/00000000000000000000.log";
+	uint8_t damaged[BATCHES * 500];
+	const uint8_t *bytes;
+	int64_t n;
+
+	ASSERT(fakefs_get(&k->fs, path, &bytes, &n) && n <= (int64_t)sizeof(damaged));
+	memcpy(damaged, bytes, (size_t)n);
+	memset(damaged + n / BATCHES * offset, 0, BATCH_HEADER_BYTES);
+	fakefs_put(&k->fs, path, damaged, n);
+}
+
+TEST(a_segment_whose_age_cannot_be_read_expires_with_the_next)
+{
+	for (int offset = 0; offset < BATCHES; offset++) {
+		struct kit k;
+		int32_t n;
+
+		open_with_damaged_times(&k, 2 - BATCHES);
+		kit_close(&k);
+		damage_batch_header(&k, offset);
+		EXPECT_OK(kit_open(&k));
+		EXPECT_OK(kit_retain(k.l, INT64_MAX, get_time_ms(BATCHES - 1) + 60000, &n));
+		EXPECT_EQ(plog_start(k.l), 0);
+		EXPECT_OK(kit_retain(k.l, INT64_MAX, get_time_ms(2 * BATCHES) + 60000, &n));
+		EXPECT_EQ(plog_start(k.l), 2 * BATCHES);
+		kit_fini(&k);
+	}
+}
+
 /* Of the last entry only the high bits: a search does not read the segments that it passes. */
 TEST(a_damaged_time_entry_makes_a_search_skip_no_record)
 {
