@@ -126,6 +126,8 @@ static void record_demotions(struct node *n, const struct judged_broker *b)
 		if (!(changed >> i & 1))
 			continue;
 		text_printf(&t, "%s", t.n > 0 ? "; " : "");
+		if ((row->hung_dirs & ~cmd.demote.hung_dirs & cmd.demote.demoted_dirs) >> i & 1)
+			text_printf(&t, "it no longer hangs, but must stay fast for a while: ");
 		disk_status_describe_latency(&t, &b->disks[i]);
 	}
 	n->disks->submit(n, &cmd);
