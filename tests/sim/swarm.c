@@ -25,6 +25,7 @@
 #define SETTLED_CHECK_US 100000
 #define REST_SEEDS 4 /* one seed in so many is watched at rest */
 #define REST_US (10 * SECOND)
+#define REST_ATTEMPTS 2
 
 static int64_t between(struct prng *p, int64_t low, int64_t high)
 {
@@ -505,11 +506,25 @@ static void come_together(const struct swarm *s, struct cluster *c)
 	}
 }
 
+/* Leaders may still return to a recovered disk, which opens files: the period is then repeated. */
+static void compare_at_rest(struct cluster *c)
+{
+	struct rest rest;
+	int64_t offset;
+
+	for (int attempts = 0; attempts < REST_ATTEMPTS; attempts++) {
+		offset = c->decided->offset;
+		rest = rest_measure(c);
+		world_run(c->world, REST_US);
+		if (c->decided->offset == offset)
+			break;
+	}
+	rest_compare(c, rest);
+}
+
 /* One that begins now reads everything; after that nothing moves any more. */
 static void come_to_rest(const struct swarm *s, struct cluster *c)
 {
-	struct rest rest;
-
 	check_await_uploads(c, s->liveness_us);
 	(void)consumer_new(c, "fresh");
 	if (s->writers > 0)
@@ -521,9 +536,7 @@ static void come_to_rest(const struct swarm *s, struct cluster *c)
 	c->is_at_rest = true;
 	net_tell_lost(c->world); /* or what is sent into them piles up until a keepalive ends */
 	world_run(c->world, REST_US);
-	rest = rest_measure(c);
-	world_run(c->world, REST_US);
-	rest_compare(c, rest);
+	compare_at_rest(c);
 	c->is_at_rest = false;
 	if (s->share_consumers > 0) /* the share coordinator writes snapshots at rest, too */
 		come_together(s, c);
