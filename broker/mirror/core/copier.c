@@ -311,6 +311,17 @@ static bool next_batch(struct str *records, struct batch *b)
 	return true;
 }
 
+/* The header that compaction or a repair leaves of a batch keeps only its end and its epoch. */
+static bool is_same_batch(const struct batch *a, const struct batch *b)
+{
+	if (batch_last_offset(a) != batch_last_offset(b) || a->leader_epoch != b->leader_epoch)
+		return false;
+	if (a->n_records == 0 || b->n_records == 0)
+		return true;
+	return a->base_offset == b->base_offset && a->producer_id == b->producer_id &&
+	       (a->crc == b->crc || is_compacted(a) || is_compacted(b));
+}
+
 static enum likeness compare_probe(const struct batch *own, struct str records)
 {
 	struct batch b;
@@ -319,9 +330,7 @@ static enum likeness compare_probe(const struct batch *own, struct str records)
 		if (!next_batch(&records, &b) || b.base_offset > batch_last_offset(own))
 			return BATCH_UNKNOWN;
 	while (batch_last_offset(&b) < own->base_offset);
-	if (b.base_offset == own->base_offset && b.last_offset_delta == own->last_offset_delta &&
-	    b.leader_epoch == own->leader_epoch && b.producer_id == own->producer_id &&
-	    (b.crc == own->crc || is_compacted(&b) || is_compacted(own)))
+	if (is_same_batch(&b, own))
 		return BATCH_EQUAL;
 	return batch_crc_ok(&b) ? BATCH_DIFFERENT : BATCH_UNKNOWN;
 }

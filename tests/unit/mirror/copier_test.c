@@ -46,7 +46,7 @@ static void encode_batch(const struct model_batch *m, uint8_t *at)
 			   .last_offset_delta = m->n - 1,
 			   .n_records = m->n_left,
 			   .max_timestamp_ms = m->at_ms,
-			   .producer_id = -1,
+			   .producer_id = m->n_left > 0 ? 7 : -1,
 			   .producer_epoch = -1,
 			   .base_sequence = -1 };
 
@@ -284,6 +284,27 @@ TEST(a_clean_election_costs_no_extra_fetch)
 	produce(2, 2);
 	EXPECT_EQ(settle().lag_records, 0);
 	EXPECT_EQ(w.n_requests, 2); /* with the empty poll */
+}
+
+/* Replicas of the source compact at different times, so either side may have the empty batch. */
+TEST(an_emptied_batch_is_no_divergence)
+{
+	for (int variant = 0; variant < 4; variant++) {
+		struct model_log *log = variant & 1 ? &w.source : &w.copy;
+		struct model_batch *last;
+
+		begin_with_copy(10, 3);
+		last = &log->v[log->n - 1];
+		last->n_left = 0;
+		if (variant & 2) { /* as a repair leaves it */
+			last->base += last->n - 1;
+			last->n = 1;
+		}
+		elect(1);
+		produce(2, 2);
+		EXPECT_EQ(settle().state, MIRROR_PARTITION_COPYING);
+		EXPECT_EQ(w.copy.end, w.source.end);
+	}
 }
 
 TEST(an_unclean_election_stops_at_the_exact_offset)
