@@ -18,6 +18,7 @@ typedef bool wanted(const struct fault *, int at, int64_t arg);
 static void shorten(struct shrinker *);
 static void drop_kinds(struct shrinker *);
 static void drop_faults(struct shrinker *);
+static void clear_rates(struct shrinker *);
 static void use_fewer(struct shrinker *);
 static void calm_down(struct shrinker *);
 static bool fails(struct shrinker *, const struct swarm *, struct schedule *);
@@ -34,6 +35,7 @@ void shrink(struct run *r, struct shrunk *out)
 	if (s.want.code != 0) {
 		shorten(&s);
 		drop_kinds(&s);
+		clear_rates(&s);
 		while (r->faults.n != n_before && s.n_runs < RUNS_MAX) {
 			n_before = r->faults.n;
 			drop_faults(&s);
@@ -42,7 +44,6 @@ void shrink(struct run *r, struct shrunk *out)
 			shorten(&s);
 		}
 	}
-	memset(r->swarm.every_us, 0, sizeof(r->swarm.every_us)); /* the schedule says it all */
 	r->is_silent = false;
 	out->outcome = s.want;
 	out->n_runs = s.n_runs;
@@ -180,6 +181,15 @@ static bool fails_as(struct shrinker *s, const struct swarm *swarm)
 	struct schedule faults = those(&s->run->faults, is_before, INT64_MAX);
 
 	return fails(s, swarm, &faults);
+}
+
+/* The schedule replaces the rates, but some of them also decide settings of the cluster. */
+static void clear_rates(struct shrinker *s)
+{
+	struct swarm swarm = s->run->swarm;
+
+	memset(swarm.every_us, 0, sizeof(swarm.every_us));
+	(void)fails_as(s, &swarm);
 }
 
 /* One field down to `low` at once, or by steps of a half of what is left. */
