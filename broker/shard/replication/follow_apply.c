@@ -53,9 +53,12 @@ static enum err write_piece(struct partition *, struct piece *);
 
 static const struct discard behind_leader = { DISCARD_BEHIND_LEADER, EVIDENCE_LEADER_LOG_START };
 
-static bool is_empty_above(const struct partition *p, int64_t offset)
+/* The other side of reconcile_skips_records.  A log that has an epoch was emptied by retention, and
+ * the response is to a second fetch from its old end. */
+static bool is_sent_back(const struct partition *p, const struct fetch_response_partition *r)
 {
-	return plog_start(p->log) == plog_end(p->log) && plog_start(p->log) > offset;
+	return r->is_ineligible && r->records.n <= 0 && reconcile_fetch_epoch(p) < 0 &&
+	       plog_start(p->log) == plog_end(p->log) && plog_start(p->log) > r->log_start_offset;
 }
 
 /* Errors first, then divergence, then records; the leader's marks are believed only at the end. */
@@ -75,7 +78,7 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 	if (r->diverging_epoch.end_offset >= 0 || r->diverging_epoch.epoch >= 0)
 		return truncate_log(p, r);
 	if (reconcile_has_uncompared_tail(p, r->log_start_offset, r->is_ineligible) ||
-	    (r->is_ineligible && is_empty_above(p, r->log_start_offset)))
+	    is_sent_back(p, r))
 		return restart_log(p, r->log_start_offset, behind_leader, NULL);
 	p->reconcile.checkpointed_high_watermark = 0;
 	p->reconcile.expired_to = i64_max(p->reconcile.expired_to, r->tombstones_removed_to);
