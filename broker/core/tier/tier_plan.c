@@ -144,10 +144,11 @@ void tier_note_facts(struct tier_state *s, const struct tier_facts *f)
 	is_current = is_described(f);
 	if (is_current)
 		s->needed_from = r->n_segments ? remote_log_get_segment(r, 0).id : r->checkpoint_id;
-	/* An unfinished upload may have left the newest index. */
+	/* An unfinished upload may have left the newest index.  If no segment will finish it, a
+	 * checkpoint does. */
 	if (is_current && r->upload_id == 0)
 		s->outdated_ms = 0;
-	else if (s->outdated_ms == 0 && !(is_current && tier_owns_upload(s, r)))
+	else if (s->outdated_ms == 0 && !(is_current && tier_owns_upload(s, r) && is_copying(f)))
 		s->outdated_ms = i64_max(f->mono_ms, 1);
 	if (f->topic)
 		note_copy_interval(s, f);
