@@ -3,6 +3,8 @@
 #pragma once
 #include "common/env/env.h"
 
+#define DAMAGE_HINT_FILE "damaged-offsets" /* broker/shard/tasks/damage_hint.h */
+
 struct found { /* <base><suffix> */
 	int64_t base;
 	int64_t bytes;
@@ -14,6 +16,7 @@ struct plog_names {
 	int32_t n, cap;
 	bool was_syncing; /* the last process did not hear how its sync ended, or not well */
 	bool has_holes;
+	bool has_damage_hint;
 	bool is_lowered; /* see recovery_point.c */
 	bool has_epochs;
 	bool has_txn_checksums;

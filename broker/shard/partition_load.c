@@ -13,6 +13,7 @@
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/persist_now.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/tasks/damage_hint.h"
 #include "broker/shard/trash/trash.h"
 #include "broker/shard/trash/trash_manifest.h"
 #include "broker/shard/trash/trash_stage.h"
@@ -113,6 +114,8 @@ static enum err load(struct open_job *j, struct plog_names *names)
 	enum err e;
 
 	if ((e = former_retention_load(j->p, j->path)))
+		return e;
+	if (names->has_damage_hint && (e = damage_hint_load(j->p, j->path)))
 		return e;
 	if (names->is_lowered && (e = plog_point_is_void(env, j->path, &is_void)))
 		return e;

@@ -384,5 +384,45 @@ def health_does_not_blame_other_replicas_for_a_failed_write():
         purge(c, 1, "t")
 
 
+def read_until_named(c, topic, offset):
+    with contextlib.closing(Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g"})) as consumer:
+        consumer.assign([TopicPartition(topic, 0, offset)])
+        wait_for(lambda: f"{topic}-0: no replica has offsets {offset} to {offset}" in check_health(c), 20, "health to name the damage")
+
+
+@test
+def a_restart_forgets_no_damage_and_a_stale_hint_is_dropped():
+    def check_rot():
+        return next(row for row in c.json("cluster", "check", check=False)["items"] if row["check"] == "rot")
+
+    def find_hints():
+        return glob.glob(f"{c.dir}/broker-1/data/*/damaged-offsets")
+
+    with Cluster(brokers=1) as c:
+        wanted = {}
+        for topic in ("t", "stale", "garbled"):
+            c.create(topic, rf=1)
+            wanted[topic] = write(c, topic, 5000)
+        c.weir("local", "down")
+        flip(c.log_dir(1, "t"), 2, VALUE)
+        start(c)
+        read_until_named(c, "t", 2)
+        for stop in (lambda: c.weir("local", "down"), lambda: c.kill(1)):
+            stop()
+            c.weir("local", "up", check=False)
+            c.refresh()
+            expect(check_rot()["result"] != "ok", "the damage is forgotten")
+        wait_for(lambda: "t-0: no replica has offsets 2 to 2" in check_rot()["detail"], 20, "the damage to be confirmed without a read")
+
+        c.weir("local", "down")
+        flip(c.log_dir(1, "t"), 2, VALUE)    # repaired by hand
+        pathlib.Path(c.log_dir(1, "stale"), "damaged-offsets").write_text("1\n3\n100\n200\n")    # active; past the end
+        pathlib.Path(c.log_dir(1, "garbled"), "damaged-offsets").write_text("5\n-2\nx")
+        start(c)
+        for topic, records in wanted.items():
+            expect(values(c, topic) == records, f"the records of {topic} differ")
+        wait_for(lambda: not find_hints() and "data at risk: no" in check_health(c), 20, "the hints to be dropped")
+
+
 if __name__ == "__main__":
     main()

@@ -144,9 +144,11 @@ static void conclude(const struct disk_forecast *o)
 int32_t disk_forecast_corrupt(const struct disk_forecast *o, char *first, size_t cap,
 			      int64_t *n_mended)
 {
-	snprintf(first, cap, "%s", o->told.first);
+	/* Damage from before the start counts at once; the first look comes seconds later. */
+	snprintf(first, cap, "%s",
+		 o->told.n > 0 ? o->told.first : "it found them before its restart");
 	*n_mended = o->told.n_mended;
-	return o->told.n;
+	return i32_max(o->told.n, atomic_load(&o->broker->n_damaged_at_start));
 }
 
 /* ---- one log --------------------------------------------------------------------------------- */

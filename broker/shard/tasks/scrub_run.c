@@ -14,6 +14,7 @@
 #include "broker/log/check/scrub.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/tasks/compacting.h"
+#include "broker/shard/tasks/damage_hint.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/tasks/scrubbing.h"
@@ -496,6 +497,7 @@ static void segment_over(struct scrub_run *r, bool is_well)
 		note_result(r);
 	else
 		put_off(r);
+	damage_hint_save(p);
 	if (!r->is_urgent)
 		p->scrubbed.next = r->again_ms > 0 ? r->s->base : r->s->end;
 	r->job = (struct job){ .priority = JOB_BACKGROUND, .work = clear_work, .done = clear_done };

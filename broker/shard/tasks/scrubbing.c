@@ -10,6 +10,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/tasks/compacting.h"
+#include "broker/shard/tasks/damage_hint.h"
 #include "broker/log/loan.h"
 #include "broker/log/read_check.h"
 #include "common/base/log.h"
@@ -17,6 +18,9 @@
 #define AGAIN_MS 600000 /* until what nobody has is looked for again */
 #define SOON_MS 1000
 #define TRUST_MS 30000 /* at most, for cached bytes: another process may have loaded them again */
+
+static bool is_active(const struct partition *, int64_t offset);
+static void close_segment(struct partition *);
 
 void scrubbing_init(struct shard *s)
 {
@@ -71,18 +75,35 @@ static void look_again(struct partition *p, int64_t now_ms)
 	for (int i = 0; i < n->n; i++) {
 		struct scrub_place *v = &n->v[i];
 
-		if (v->to <= plog_start(p->log)) {
-			scrubbing_note(p, v->from, v->to, NULL, 0);
-			return;
-		}
 		if (v->again_ms <= now_ms ||
 		    (v->awaited_bytes > 0 && scrubbing_has_space(p, v->awaited_bytes))) {
 			v->awaited_bytes = 0;
-			v->again_ms = now_ms + AGAIN_MS;
+			v->again_ms = now_ms + (v->is_hint ? SOON_MS : AGAIN_MS);
+			/* A segment that is being written to may never be checked. */
+			if (v->is_hint && is_active(p, v->from))
+				close_segment(p);
 			look_at_once(p, v->from);
 			return;
 		}
 	}
+}
+
+/* A check clears only places that begin in its segment, so a hint must begin within the log. */
+static void drop_places_outside_log(struct partition *p)
+{
+	struct scrub_note *n = p->scrubbed.note;
+	int64_t start = plog_start(p->log);
+	int n_kept = 0;
+
+	for (int i = 0; i < n->n; i++) {
+		struct scrub_place v = n->v[i];
+
+		if (v.is_hint)
+			v.from = i64_max(v.from, start);
+		if (v.to > start && v.from < plog_end(p->log))
+			n->v[n_kept++] = v;
+	}
+	n->n = n_kept;
 }
 
 void scrubbing_care(struct partition *p)
@@ -94,6 +115,9 @@ void scrubbing_care(struct partition *p)
 		s->trust_period = (uint8_t)(now_ms / TRUST_MS);
 		plog_distrust_all(p->log);
 	}
+	if (s->note)
+		drop_places_outside_log(p);
+	damage_hint_save(p);
 	if (!is_on(p->shard) || !list_empty(&s->node) || scrubbing_get_queue(p)->at == p)
 		return;
 	if (s->due_ms == 0)
@@ -179,12 +203,10 @@ static void end_roll(struct partition *p, enum err e)
 }
 
 /* Only a closed segment can be replaced. */
-static void close_segment(struct partition *p, int64_t offset)
+static void close_segment(struct partition *p)
 {
 	if (p->scrubbed.is_rolling)
 		return;
-	log_error("scrub", "the active segment is corrupt: closing it for a repair",
-		  F_Z("partition", p->dir_name), F_I64("offset", offset));
 	p->scrubbed.is_rolling = true;
 	log_roll_submit(p, end_roll);
 }
@@ -199,8 +221,11 @@ bool scrubbing_suspect(struct partition *p, int64_t offset)
 	if (!is_on(p->shard) ||
 	    (offset >= p->replica.high_watermark && replica_isr_count(&p->replica) > 1))
 		return false;
-	if (is_active(p, offset))
-		close_segment(p, offset);
+	if (is_active(p, offset) && !p->scrubbed.is_rolling) {
+		log_error("scrub", "the active segment is corrupt: closing it for a repair",
+			  F_Z("partition", p->dir_name), F_I64("offset", offset));
+		close_segment(p);
+	}
 	if (!scrubbing_mends(p))
 		look_at_once(p, base);
 	scrubbing_begin(p->shard);
@@ -229,7 +254,7 @@ enum kerr scrubbing_admits(const struct partition *p, int64_t offset, int64_t *b
 	const struct scrub_note *n = is_on(p->shard) ? p->scrubbed.note : NULL;
 
 	for (int i = 0; n && i < n->n; i++) {
-		if (n->v[i].to <= offset)
+		if (n->v[i].to <= offset || n->v[i].is_hint)
 			continue;
 		if (n->v[i].from <= offset)
 			return n->v[i].is_lost ? KERR_CORRUPT_MESSAGE : KERR_KAFKA_STORAGE_ERROR;
@@ -263,6 +288,10 @@ static void describe_place(const struct partition *p, const struct scrub_place *
 	} else if (v->err) {
 		cause = "an I/O error prevents the repair of";
 		advice = "let another replica lead, and replace the disk";
+	} else if (v->is_hint) {
+		cause = "before its restart the broker found damage at";
+		advice = is_on(p->shard) ? "it is checking them again"
+					 : "set log.scrub.bytes.per.second above 0 to check them";
 	}
 	snprintf(out, cap, "%s: %s offsets %" PRId64 " to %" PRId64 ": %s", p->dir_name, cause,
 		 v->from, v->to - 1, advice);
@@ -273,7 +302,8 @@ bool scrubbing_trouble(const struct partition *p, char *why, size_t cap)
 	const struct scrub_note *n = p->scrubbed.note;
 
 	for (int i = 0; n && i < n->n; i++)
-		if ((n->v[i].is_lost || n->v[i].err) && n->v[i].to > p->replica.log_start) {
+		if ((n->v[i].is_lost || n->v[i].err || n->v[i].is_hint) &&
+		    n->v[i].to > p->replica.log_start) {
 			describe_place(p, &n->v[i], why, cap);
 			return true;
 		}
@@ -297,7 +327,7 @@ void scrubbing_postpone(struct partition *p, int64_t from, int64_t to,
 
 	for (int i = 0; n && i < n->n; i++)
 		if (n->v[i].from >= from && n->v[i].to <= to) {
-			n->v[i].is_lost |= state->is_lost;
+			n->v[i].is_lost |= state->is_lost && !n->v[i].is_hint;
 			n->v[i].err = state->err;
 			n->v[i].again_ms = state->again_ms;
 			n->v[i].awaited_bytes = state->awaited_bytes;
@@ -313,6 +343,7 @@ static void put(struct scrub_note *n, const struct scrub_place *place)
 	}
 	n->v[n->n - 1].to = place->to;
 	n->v[n->n - 1].is_lost |= place->is_lost;
+	n->v[n->n - 1].is_hint &= place->is_hint;
 }
 
 void scrubbing_note(struct partition *p, int64_t from, int64_t to, const struct scrub_place *v,
@@ -339,6 +370,7 @@ void scrubbing_note(struct partition *p, int64_t from, int64_t to, const struct 
 void scrubbing_free(struct partition *p)
 {
 	list_remove(&p->scrubbed.node);
+	damage_hint_free(p);
 	mem_free(p->scrubbed.note);
 	p->scrubbed.note = NULL;
 }

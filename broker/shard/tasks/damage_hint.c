@@ -1,0 +1,138 @@
+/* damage_hint.c - see damage_hint.h.  Each place has two lines: its first offset and its end. */
+#include "broker/shard/tasks/damage_hint.h"
+
+#include <inttypes.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "broker/log/dir_listing.h"
+#include "broker/log/format/small_file.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/partition.h"
+
+#define TEXT_BYTES_MAX (SCRUB_PLACES_MAX * 2 * 21)
+#define RETRY_MS 10000
+
+struct damage_hint {
+	struct job job;
+	struct partition *p;
+	bool is_saving;
+	bool is_counted; /* in the broker's n_damaged_at_start */
+	int dir;         /* a move to another log directory leaves the file behind */
+	enum err err;    /* of the last save */
+	int64_t retry_ms;
+	char text[TEXT_BYTES_MAX]; /* of the last load or save; empty: no file */
+	char path[PARTITION_PATH_MAX];
+};
+
+static struct damage_hint *get_hint(struct partition *p)
+{
+	if (!p->scrubbed.hint) {
+		p->scrubbed.hint = mem_alloc(sizeof(*p->scrubbed.hint));
+		p->scrubbed.hint->p = p;
+	}
+	return p->scrubbed.hint;
+}
+
+static void set_counted(struct damage_hint *h, bool is_counted)
+{
+	atomic_fetch_add(&h->p->shard->broker->n_damaged_at_start, is_counted - h->is_counted);
+	h->is_counted = is_counted;
+}
+
+/* Stops at the first invalid place. */
+static int parse_places(struct str rest, struct scrub_place v[SCRUB_PLACES_MAX])
+{
+	struct str from, to;
+	int n = 0;
+
+	for (; n < SCRUB_PLACES_MAX; n++) {
+		v[n] = (struct scrub_place){ .is_hint = true };
+		if (!small_file_line(&rest, &from) || !small_file_line(&rest, &to) ||
+		    parse_i64(from, &v[n].from) || parse_i64(to, &v[n].to) ||
+		    v[n].from < (n > 0 ? v[n - 1].from : 0) || v[n].to <= v[n].from)
+			break;
+	}
+	return n;
+}
+
+enum err damage_hint_load(struct partition *p, const char *dir)
+{
+	struct damage_hint *h = get_hint(p);
+	struct scrub_place v[SCRUB_PLACES_MAX];
+	size_t size = 0;
+	char *text;
+	enum err e = small_file_read(p->shard->env, dir, DAMAGE_HINT_FILE, TEXT_BYTES_MAX - 1,
+				     &text, &size);
+	int n = e ? 0 : parse_places((struct str){ text, size }, v);
+
+	if (!e)
+		snprintf(h->text, sizeof(h->text), "%s", text);
+	mem_free(text);
+	h->dir = p->dir;
+	scrubbing_note(p, 0, INT64_MAX, v, n);
+	set_counted(h, n > 0);
+	return e == ERR_NOFILES ? e : ERR_OK;
+}
+
+static void run_save(struct job *job)
+{
+	struct damage_hint *h = CONTAINER_OF(job, struct damage_hint, job);
+
+	h->err = h->text[0] ? small_file_write(job->home, h->path, DAMAGE_HINT_FILE, h->text,
+					       strlen(h->text))
+			    : small_file_remove(job->home, h->path, DAMAGE_HINT_FILE);
+}
+
+static void end_save(struct job *job)
+{
+	struct damage_hint *h = CONTAINER_OF(job, struct damage_hint, job);
+
+	h->is_saving = false;
+	h->retry_ms = env_mono_ms(h->p->shard->env) + RETRY_MS;
+	partition_job_back(h->p);
+}
+
+static bool needs_save(const struct damage_hint *h, const char *text)
+{
+	const struct partition *p = h->p;
+
+	if (h->is_saving || p->is_dropped || p->shard->is_stopping)
+		return false;
+	return strcmp(h->text, text) != 0 || (text[0] && h->dir != p->dir) ||
+	       (h->err && h->retry_ms <= env_mono_ms(p->shard->env));
+}
+
+void damage_hint_save(struct partition *p)
+{
+	const struct scrub_note *n = p->scrubbed.note;
+	char buf[TEXT_BYTES_MAX] = "";
+	struct damage_hint *h;
+	struct text t;
+
+	if (!n && !p->scrubbed.hint)
+		return;
+	h = get_hint(p);
+	text_init(&t, buf, sizeof(buf));
+	for (int i = 0; n && i < n->n; i++)
+		text_printf(&t, "%" PRId64 "\n%" PRId64 "\n", n->v[i].from, n->v[i].to);
+	if (t.n == 0)
+		set_counted(h, false);
+	if (!needs_save(h, buf))
+		return;
+	memcpy(h->text, buf, sizeof(buf));
+	partition_path(p, h->path);
+	h->dir = p->dir;
+	h->is_saving = true;
+	h->job = (struct job){ .work = run_save, .done = end_save, .lane = LANE_BULK };
+	p->n_jobs++;
+	partition_submit(p, &h->job);
+}
+
+void damage_hint_free(struct partition *p)
+{
+	if (p->scrubbed.hint)
+		set_counted(p->scrubbed.hint, false);
+	mem_free(p->scrubbed.hint);
+	p->scrubbed.hint = NULL;
+}

@@ -1,0 +1,15 @@
+/* damage_hint.h - carries a partition's damaged places (scrubbing.h) over a restart, in the file
+ * "damaged-offsets" beside the log.
+ *
+ * The file is only a hint: its places refuse no read, but health reports them until the scrubber
+ * has checked them again.  Kafka and older releases ignore it. */
+#pragma once
+#include "common/base/base.h"
+
+struct partition;
+
+/* In the job that opens the log in `dir`.  Fails only for lack of descriptors. */
+must_check enum err damage_hint_load(struct partition *, const char *dir);
+/* A job writes or removes the file if the places have changed. */
+void damage_hint_save(struct partition *);
+void damage_hint_free(struct partition *);
