@@ -424,5 +424,31 @@ def a_restart_forgets_no_damage_and_a_stale_hint_is_dropped():
         wait_for(lambda: not find_hints() and "data at risk: no" in check_health(c), 20, "the hints to be dropped")
 
 
+@test
+def a_hopeless_repair_is_retried_without_a_rewrite():
+    def count_retries():
+        return c.log_text(1).count("still no replica has")
+
+    with Cluster(brokers=2, conf={"log.scrub.interval.ms": 50}) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=2)
+        write(c, "t", 5000)
+        c.weir("local", "down")
+        for broker, batch in ((1, 2), (1, 5), (2, 2), (2, 5)):
+            flip(c.log_dir(broker, "t"), batch, VALUE)
+        start(c)
+        wait_for(lambda: "t-0: no replica has offsets 2 to 2" in check_health(c).partition("broker 1 has")[2].partition("broker 2")[0],
+                 20, "health to name the damage")
+        obstacle = pathlib.Path(c.log_dir(1, "t"), f"{0:020}.log.cleaned")    # fails any rewrite
+        obstacle.mkdir()
+        before = count_retries()
+        wait_for(lambda: count_retries() > before + 1 or "cannot be repaired" in c.log_text(1), 20, "two retries")
+        expect("cannot be repaired" not in c.log_text(1), "a retry began to rewrite the segment")
+        obstacle.rmdir()
+        flip(c.log_dir(2, "t"), 5, VALUE)    # only the later batch can be repaired
+        wait_for(lambda: "the segment still has corrupt records" in c.log_text(1), 20, "a partial repair")
+        flip(c.log_dir(2, "t"), 2, VALUE)
+        equal_replicas(c, "t", replicas=(1, 2))
+
+
 if __name__ == "__main__":
     main()

@@ -106,10 +106,44 @@ void mend_begin(struct scrub_round *r)
 	scrub_fail(r, e);
 }
 
+void scrub_begin_trial(struct scrub *s)
+{
+	struct scrub_round *r = CONTAINER_OF(s, struct scrub_round, is);
+
+	ASSERT(s->state == SCRUB_ROTTEN && !r->is_writing);
+	s->is_trial = true;
+	r->at = r->facts.valid_bytes;
+	r->next_offset = r->facts.next_offset;
+}
+
+/* A new segment would be better, so the repair starts from the segment's beginning. */
+static void end_trial(struct scrub_round *r)
+{
+	r->is.is_trial = r->has_changed = false;
+	r->is.n_mended = r->is.n_lost = r->at = 0;
+	r->next_offset = r->is.base;
+	r->is.state = SCRUB_ROTTEN;
+}
+
+static void continue_trial(struct scrub_round *r, int64_t bytes)
+{
+	int64_t until = r->at + bytes;
+
+	while (r->is.state == SCRUB_ON && r->at < until)
+		if (r->has_changed || r->are_indexes_rotten)
+			end_trial(r);
+		else
+			next_place(r);
+}
+
 void mend_some(struct scrub_round *r, int64_t bytes)
 {
 	int64_t until = r->out.written_bytes + bytes;
 
+	if (r->is.is_trial) {
+		continue_trial(r, bytes);
+		return;
+	}
 	if (!r->is_writing) {
 		r->is_writing = true;
 		plog_exchange_forget(r->env, r->dir, r->is.base);
@@ -244,7 +278,7 @@ static enum err copy(struct scrub_round *r, int64_t at, int64_t end)
 		const uint8_t *bytes;
 
 		e = look_well(r, at, n, &bytes);
-		if (e == ERR_OK)
+		if (e == ERR_OK && !r->is.is_trial)
 			e = compact_write_piece(&r->out, bytes, (size_t)n);
 		at += n;
 	}
@@ -266,7 +300,8 @@ static void next_place(struct scrub_round *r)
 		e = is_overtaken(r, r->at, &b, &is_wrong);
 	if (e == ERR_OK && is_good && !is_wrong &&
 	    (!r->is_dense || b.base_offset == r->next_offset)) {
-		compact_write_note(&r->out, &b);
+		if (!r->is.is_trial)
+			compact_write_note(&r->out, &b);
 		e = copy(r, r->at, r->at + b.size);
 		r->at += b.size;
 		r->next_offset = batch_last_offset(&b) + 1;
@@ -365,13 +400,17 @@ bool scrub_give(struct scrub *s, const uint8_t *at, size_t n, bool is_all)
 		if (batch_last_offset(&b) >= s->from) {
 			if (!is_welcome(r, &b))
 				break;
+			if (s->is_trial) {
+				end_trial(r);
+				return true;
+			}
 			e = compact_write_same(&r->out, &b);
 			s->from = batch_last_offset(&b) + 1;
 		}
 		at += b.size;
 		n -= (size_t)b.size;
 	}
-	if (e == ERR_OK && is_past && s->from < s->to && s->to == s->end)
+	if (e == ERR_OK && is_past && s->from < s->to && s->to == s->end && !s->is_trial)
 		e = write_end(r);
 	if (e == ERR_OK)
 		e = compact_write_flush(&r->out); /* the bytes are the caller's */
@@ -407,6 +446,8 @@ static enum err write_with(struct scrub_round *r, const uint8_t *head)
 	struct batch b;
 	enum err e;
 
+	if (r->is.is_trial) /* it only finds out whether the bytes can be read */
+		return copy(r, r->at + BATCH_HEADER_BYTES, r->gap_end);
 	(void)batch_view(&b, head, BATCH_HEADER_BYTES);
 	compact_write_note(&r->out, &b);
 	e = compact_write_piece(&r->out, head, BATCH_HEADER_BYTES);
@@ -451,7 +492,8 @@ static void finish(struct scrub_round *r)
 {
 	struct compact_txns txns = { .kept = r->order.aborted, .n_kept = r->order.n_aborted };
 	struct plog_exchange *x = &r->exchange;
-	enum err e = compact_write_end(&r->out, txns.n_kept > 0 ? &txns : NULL);
+	enum err e = r->is.is_trial ? ERR_OK
+				    : compact_write_end(&r->out, txns.n_kept > 0 ? &txns : NULL);
 
 	scrub_close_files(r);
 	if (e != ERR_OK) {

@@ -6,6 +6,8 @@
  *     SCRUB_SOUND          nothing is wrong, or nothing that could be mended: over
  *     SCRUB_ROTTEN         it is about to be written anew: scrub_work goes on with that.  With
  *                          is_active: over; the caller closes the segment, and begins again
+ *                          After scrub_begin_trial nothing is written: SCRUB_ROTTEN comes again
+ *                          as soon as a new segment would be better, or else SCRUB_SOUND
  *     SCRUB_WANTS          [from, to) of another replica: scrub_give, or scrub_give_up
  *     SCRUB_READY          the new segment is on the device: exchange it (segment_swap.h); over
  *     SCRUB_FAILED         `err`; ERR_INVALID: the segment is gone; over
@@ -44,6 +46,7 @@ struct scrub {
 	const char *what;      /* ROTTEN: the first thing that is wrong */
 	int64_t from, to;      /* ROTTEN: offsets that cannot be read; none: only its indexes
 				  are wrong.  WANTS: see there */
+	bool is_trial;         /* see scrub_begin_trial */
 	bool accepts_holes;    /* set for scrub_give: the replica lacks only superseded records */
 	int64_t read_bytes, written_bytes;
 	int64_t n_mended, n_lost; /* places; lost: nobody had them, they stay as they are */
@@ -52,6 +55,8 @@ struct scrub {
 /* NULL: there is none.  The order's arrays are freed in any case. */
 struct scrub *scrub_new(struct plog *, struct env *, const struct scrub_order *);
 void scrub_work(struct scrub *, int64_t bytes);
+/* At SCRUB_ROTTEN: first find out, from the first damage on, whether anything can be repaired. */
+void scrub_begin_trial(struct scrub *);
 /* In a job, what a replica has from `from` on.  is_all: it has no more below `to`.  False: it is of
  * no use, ask another one. */
 must_check bool scrub_give(struct scrub *, const uint8_t *records, size_t n, bool is_all);

@@ -2,7 +2,7 @@
  *
  *   scrub_run_start -> next_segment -> slice_work (job) -> slice_done -> ...
  *     sound                      the next segment
- *     rotten                     told, and written anew (repair.c):
+ *     rotten                     told, and written anew (repair.c); a retry is a trial at first:
  *       wants                    repair_fetch_send -> on_copy -> give_work (job) -> slice_done
  *       ready                    exchange_run.h -> end_exchange
  *
@@ -46,6 +46,7 @@ struct scrub_run {
 	int64_t again_ms; /* 0: the next segment follows; else an end, and this one again */
 	bool is_urgent;   /* one segment, and somebody waits */
 	bool is_busy, must_end, is_useful, is_exchanged;
+	bool has_tried; /* this segment has had its trial */
 };
 
 static bool next_segment(struct scrub_run *);
@@ -108,7 +109,7 @@ static bool next_segment(struct scrub_run *r)
 	r->s = scrub_new(r->p->log, r->p->shard->env, &o);
 	r->n_lost = 0;
 	r->counted_bytes = r->again_ms = 0;
-	r->is_exchanged = false;
+	r->is_exchanged = r->has_tried = false;
 	return r->s != NULL;
 }
 
@@ -259,6 +260,17 @@ static bool claim_space(struct scrub_run *r)
 	return r->claimed_in != NULL;
 }
 
+static bool has_failed_before(const struct scrub_run *r)
+{
+	const struct scrub_note *n = r->p->scrubbed.note;
+
+	for (int i = 0; n && i < n->n; i++)
+		if ((n->v[i].is_lost || n->v[i].is_hint) && n->v[i].from == r->s->from &&
+		    n->v[i].to == r->s->to)
+			return true;
+	return false;
+}
+
 /* Compaction works with files of the same names, and puts a damaged segment off anyway. */
 static void found_rotten(struct scrub_run *r)
 {
@@ -269,6 +281,15 @@ static void found_rotten(struct scrub_run *r)
 		end(r, 0);
 		return;
 	}
+	if (!r->has_tried && has_failed_before(r)) {
+		r->has_tried = true;
+		scrub_begin_trial(r->s);
+		go_on(r);
+		return;
+	}
+	repair_fetch_free(r->others); /* the repair forgets what a trial has found */
+	r->others = NULL;
+	r->n_lost = 0;
 	if (!scrubbing_is_lost(p, r->s->from, r->s->to))
 		log_error("scrub", "a closed segment is corrupt: repairing it",
 			  F_Z("partition", p->dir_name), F_I64("segment", r->s->base),
@@ -473,6 +494,9 @@ static void note_result(struct scrub_run *r)
 {
 	struct scrub_note *n = r->p->scrubbed.note;
 
+	if (r->s->is_trial && r->n_lost > 0)
+		log_info("scrub", "still no replica has the corrupt records: the segment stays",
+			 F_Z("partition", r->p->dir_name), F_I64("segment", r->s->base));
 	if (r->n_lost > 0)
 		double_retry_ms(n);
 	for (int i = 0; i < r->n_lost; i++)
