@@ -450,5 +450,23 @@ def a_hopeless_repair_is_retried_without_a_rewrite():
         equal_replicas(c, "t", replicas=(1, 2))
 
 
+@test
+def a_move_that_waits_for_damaged_records_names_them():
+    with Cluster(brokers=2) as c:
+        c.create("t", [[1]])
+        write(c, "t", 5000)
+        c.weir("local", "down")
+        flip(c.log_dir(1, "t"), 2, VALUE)
+        start(c)
+        c.weir("replicas", "set-factor", "t", "2", "--no-wait")
+        cause = "t-0: no replica has offsets 2 to 2"
+        wait_for(lambda: cause in c.weir("replicas", "status").stderr, 20, "the status to name the cause")
+        said = c.weir("replicas", "set-factor", "t", "2", "--wait", "1s", check=False).stderr
+        expect(said.count(cause) == 1 and "weir topics trim" in said, said)
+        c.weir("topics", "trim", "t-0", "--before", "3", "--yes")
+        c.wait_isr("t", [1, 2])
+        purge(c, 1, "t")
+
+
 if __name__ == "__main__":
     main()

@@ -337,7 +337,7 @@ static int wait_for_moves(struct cli *cli, const struct plan *plan, int64_t wait
 {
 	int64_t deadline_ms = cli_now_ms() + wait_ms;
 	struct move_progress progress;
-	bool is_known;
+	bool is_known, has_warned = false;
 
 	fflush(stdout); /* a log shows the moves while they run */
 	move_progress_init(&progress, &cli->mem, plan);
@@ -351,6 +351,7 @@ static int wait_for_moves(struct cli *cli, const struct plan *plan, int64_t wait
 					"weir replicas status -w");
 		if ((is_known = view_is_current(&v)))
 			move_progress_update(&progress, v.image);
+		has_warned = has_warned || plan_warn_of_damage(cli, &v, plan);
 		view_fini(&v);
 		if (progress.n_moving == 0 || cli_now_ms() >= deadline_ms)
 			break;
@@ -554,7 +555,7 @@ static int cmd_replicas_status(struct cli *cli)
 	struct replica_places dir_moves;
 	struct offsets at;
 	struct view_walk w;
-	int moving = 0;
+	struct plan moving = { 0 };
 	struct view v;
 	struct out o;
 	int code = view_load_complete(cli, &v);
@@ -563,15 +564,17 @@ static int cmd_replicas_status(struct cli *cli)
 		return code;
 	view_walk_init(&w, &v, NULL, 0);
 	while (view_walk_partition(&w))
-		moving += image_is_moving(w.partition);
+		if (image_is_moving(w.partition))
+			plan_add(cli, &moving, w.topic->name, w.number, w.partition,
+				 &w.partition->replicas);
 	dir_moves = replica_places_find_moving(cli, v.image);
 	print_dir_moves(cli, &dir_moves, "moving");
-	if (moving == 0 && out_is_for_people(cli)) {
+	if (moving.n == 0 && out_is_for_people(cli)) {
 		if (dir_moves.n == 0)
 			puts("no reassignment is in progress");
 		goto out;
 	}
-	if (moving)
+	if (moving.n > 0)
 		offsets_load(cli, &v, NULL, 0, &at);
 	out_begin(&o, cli, "ReassignmentStatusList", status, ARRAY_LEN(status));
 	view_walk_init(&w, &v, NULL, 0);
@@ -579,6 +582,8 @@ static int cmd_replicas_status(struct cli *cli)
 		if (image_is_moving(w.partition))
 			status_row(&o, &w, offsets_find(&at, w.topic, w.number));
 	out_end(&o);
+	fflush(stdout);
+	plan_warn_of_damage(cli, &v, &moving);
 out:
 	view_fini(&v);
 	return code;
@@ -661,7 +666,8 @@ static int cmd_replicas_cancel(struct cli *cli)
 const struct cmd replicas_commands[] = {
 	{ "replicas status", "", 0, 0, "show the progress of partition reassignments",
 	  "Moves between the log directories of a broker are printed before the list, or on\n"
-	  "stderr if the output is for programs.",
+	  "stderr if the output is for programs. A warning names damaged records that hold up\n"
+	  "a move.",
 	  "weir replicas status -w",
 	  .json = "ReassignmentStatusList[partition:str replicas:[int] adding:[int] removing:[int] "
 		  "in_sync:[int] behind:int?]",

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/meta/health/census.h"
+#include "controller/cli/base/out.h"
 
 /* A write needs min.insync.replicas or else all replicas, and that includes those being added. */
 static void warn_of_refused_writes(const struct image *im, const struct plan *plan)
@@ -38,6 +39,61 @@ static void warn_of_absent_target(const struct plan *plan, int32_t broker)
 			"bring "
 			"it back, or replace its replicas too with: weir brokers drain %d\n",
 			n, broker, broker);
+}
+
+static bool is_copied_from(const struct image *im, const struct plan_item *item, int32_t broker)
+{
+	const struct image_topic *t = image_topic_named(im, item->topic);
+	const struct image_partition *p = t ? image_partition(t, item->partition) : NULL;
+
+	return p && p->leader == broker && image_ids_without(&p->adding, &p->isr).n > 0;
+}
+
+static bool names_partition(const char *report, const struct plan_item *item)
+{
+	char suffix[16];
+
+	snprintf(suffix, sizeof(suffix), "-%d:", item->partition);
+	return strncmp(report, item->topic.at, item->topic.n) == 0 &&
+	       strncmp(report + item->topic.n, suffix, strlen(suffix)) == 0;
+}
+
+/* A broker counts its damaged partitions, but names only one. */
+static bool warn_of_damaged_leader(struct cli *cli, const struct image *im, const struct plan *plan,
+				   const Weir__BrokerState *b)
+{
+	const char *report = b->condition->rotten_first ? b->condition->rotten_first : "";
+	bool is_source = false, is_named = false;
+
+	for (const struct plan_item *item = plan->v; item < plan->v + plan->n; item++)
+		if (is_copied_from(im, item, b->id)) {
+			is_source = true;
+			is_named |= names_partition(report, item);
+		}
+	if (!is_named && (!is_source || b->condition->rotten == 1))
+		return false;
+	fprintf(stderr,
+		"warning: %s, because a new replica cannot copy past damaged records. Broker %d "
+		"leads, and has damage in %d partition(s); %s\n"
+		"note: if another replica has the records, let it lead: weir leaders elect "
+		"PARTITION --to BROKER. Otherwise give up these and all earlier records with weir "
+		"topics trim, or the move with weir replicas cancel\n",
+		is_named ? "a move waits" : "moves may wait", b->id, b->condition->rotten,
+		text_of_user(cli, report));
+	return true;
+}
+
+bool plan_warn_of_damage(struct cli *cli, const struct view *v, const struct plan *plan)
+{
+	bool has_warned = false;
+
+	for (size_t i = 0; i < v->controller->n_brokers; i++) {
+		const Weir__BrokerState *b = v->controller->brokers[i];
+
+		if (b->condition && b->condition->rotten > 0)
+			has_warned |= warn_of_damaged_leader(cli, v->image, plan, b);
+	}
+	return has_warned;
 }
 
 void plan_warn_of_stalls(const struct image *im, const struct plan *plan)
