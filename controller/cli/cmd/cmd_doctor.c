@@ -278,7 +278,9 @@ const struct cmd doctor_commands[] = {
 	  "Connects to each broker's advertised address and checks that this broker responds\n"
 	  "there. Also shows critical health checks, failing connections between brokers, and\n"
 	  "brokers whose defaults for retention or cleanup.policy differ. Exit code 1 if a\n"
-	  "result is broken or unknown, and 5 if it is unknown because of ACLs.",
+	  "result is broken or unknown, and 5 if it is unknown because of ACLs. A doubtful\n"
+	  "result, such as one silent controller of three, does not stop clients and leaves the\n"
+	  "exit code 0; weir cluster health judges the cluster itself.",
 	  "weir doctor -b broker-1.example.net:9092",
 	  .json = "DoctorReport[check:str result:str detail:str]", .run = cmd_doctor },
 	{ 0 },
