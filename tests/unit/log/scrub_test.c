@@ -296,6 +296,40 @@ TEST(what_nobody_has_is_named_and_does_not_hide_the_rest)
 	end(&s);
 }
 
+static struct scrub *begin_trial(struct story *s)
+{
+	struct scrub *scrub = next(s, 0);
+
+	scrub_work(scrub, 1 << 20);
+	if (EXPECT_EQ(scrub->state, SCRUB_ROTTEN))
+		scrub_begin_trial(scrub);
+	return scrub;
+}
+
+TEST(a_trial_leads_to_a_rewrite_only_if_that_repairs_something)
+{
+	struct scrub *scrub;
+	struct story s;
+	char path[128];
+
+	begin(&s, 3);
+	path_of(path, sizeof(path), 0, ".log");
+	for (int64_t at = 0; at < s.kit.v[1].view.size && !test_failed(); at++) {
+		flip(&s, path, s.kit.v[0].view.size + at, 1);
+		EXPECT_EQ(run(&s, begin_trial(&s)), SCRUB_READY);
+	}
+	flip(&s, path, s.kit.v[0].view.size + 70, 1);
+	scrub = begin_trial(&s);
+	scrub_work(scrub, 1 << 20);
+	scrub_give_up(scrub);
+	scrub_work(scrub, 1 << 20);
+	EXPECT(scrub->state == SCRUB_SOUND && scrub->n_lost == 1 && scrub->written_bytes == 0);
+	scrub_free(scrub);
+	EXPECT_EQ(run(&s, begin_trial(&s)), SCRUB_READY);
+	kit_check(&s.kit, 50);
+	end(&s);
+}
+
 /* Offset, epoch and length are known: nobody is asked. */
 TEST(a_header_outside_the_checksum_heals_by_itself)
 {
