@@ -291,6 +291,7 @@ def a_follower_at_a_local_start_inside_an_object_is_compared():
         c.weir("configs", "set", "topics/equal", "remote.log.copy.disable=false")
         c.wait_uploaded("equal", 10)
         c.kill(1)
+        Path(c.log_dir(1, "t")).with_name("log-start-offset-checkpoint.crc").unlink(missing_ok=True)
         Path(c.log_dir(1, "t")).with_name("log-start-offset-checkpoint").write_text("0\n2\nt 0 60\nequal 0 5\n")
         c.restart(1)
         expect_eq([get_offset(c, topic, EARLIEST_LOCAL) for topic in ("t", "equal")], [60, 5], "the local starts")

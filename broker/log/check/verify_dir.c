@@ -208,7 +208,8 @@ static void check_checkpoints(struct whole *w)
 		e = checkpoint_read(env, w->dir, files[i], &c);
 		if (e != ERR_OK)
 			tell(w, files[i],
-			     verify_text(e, "it is not a list of partitions and offsets"));
+			     verify_text(e, "it is not a list of partitions and offsets, or fails "
+					    "its checksum"));
 		for (int32_t k = 0; i < 2 && k < c.n; k++)
 			check_end(w, &c.v[k], i == 0);
 		checkpoint_fini(&c);

@@ -182,7 +182,8 @@ static void check_small_files(struct look *k)
 		tell(k, "partition.metadata", verify_text(e, "it does not contain the topic's id"));
 	e = epoch_file_read(env, k->log->dir, &k->epochs, &k->n_epochs);
 	if (e != ERR_OK) {
-		tell(k, EPOCH_FILE, verify_text(e, "it is not a list of ascending epochs"));
+		tell(k, EPOCH_FILE,
+		     verify_text(e, "it is not a list of ascending epochs, or fails its checksum"));
 		k->n_epochs = 0;
 	}
 	for (int32_t i = 0; i < k->names.n; i++)

@@ -4,6 +4,8 @@
  * file, since half of a checkpoint would be worse than none. */
 #include "broker/log/format/checkpoint.h"
 
+#include "broker/log/format/checked_file.h"
+
 /* Two numbers and a newline per line. */
 #define NUMBERS_ROOM 48
 
@@ -27,7 +29,7 @@ enum err checkpoint_write(struct env *env, const char *dir, const char *name,
 		text_printf(&t, "%.*s %d %lld\n", (int)v[i].topic.n, v[i].topic.at, v[i].partition,
 			    (long long)v[i].offset);
 	ASSERT(!t.cut);
-	e = small_file_write(env, dir, name, t.at, t.n);
+	e = checked_file_write(env, dir, name, t.at, t.n);
 	mem_free(at);
 	return e;
 }
@@ -38,7 +40,7 @@ enum err checkpoint_read(struct env *env, const char *dir, const char *name, str
 	enum err e;
 
 	*c = (struct checkpoint){ 0 };
-	e = small_file_read(env, dir, name, CHECKPOINT_BYTES_MAX, &c->text, &n);
+	e = checked_file_read(env, dir, name, CHECKPOINT_BYTES_MAX, &c->text, &n);
 	if (e == ERR_NOT_FOUND)
 		return ERR_OK;
 	if (e == ERR_OK && n > 0) /* Kafka makes it long before it writes to it */

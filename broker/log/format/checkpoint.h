@@ -5,8 +5,8 @@
  *   orders 0 1234              topic partition offset
  *   orders 1 99
  *
- * A file that breaks the format is ERR_CORRUPT and counts as empty: a recovery point of 0 means
- * more to scan, a high watermark of 0 is raised by replication. */
+ * A file that breaks the format or fails its checksum (checked_file.h) is ERR_CORRUPT and counts as
+ * empty: a recovery point of 0 means more to scan, and replication raises the other offsets. */
 #pragma once
 #include "broker/log/format/small_file.h"
 

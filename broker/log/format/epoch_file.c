@@ -3,6 +3,8 @@
  * cache. */
 #include "broker/log/format/epoch_file.h"
 
+#include "broker/log/format/checked_file.h"
+
 #define TEXT_MAX ((size_t)16 << 20)
 #define LINE_ROOM 40
 
@@ -20,7 +22,7 @@ enum err epoch_file_write(struct env *env, const char *dir, const struct epoch_e
 	for (int32_t i = 0; i < n; i++)
 		text_printf(&t, "%d %lld\n", v[i].epoch, (long long)v[i].start_offset);
 	ASSERT(!t.cut);
-	e = small_file_write(env, dir, EPOCH_FILE, t.at, t.n);
+	e = checked_file_write(env, dir, EPOCH_FILE, t.at, t.n);
 	mem_free(at);
 	return e;
 }
@@ -33,7 +35,7 @@ enum err epoch_file_read(struct env *env, const char *dir, struct epoch_entry **
 
 	*v = NULL;
 	*n = 0;
-	e = small_file_read(env, dir, EPOCH_FILE, TEXT_MAX, &text, &bytes);
+	e = checked_file_read(env, dir, EPOCH_FILE, TEXT_MAX, &text, &bytes);
 	if (e == ERR_NOT_FOUND)
 		return ERR_OK;
 	if (e == ERR_OK && bytes > 0) /* Kafka makes it long before it writes to it */

@@ -3,7 +3,9 @@
  *   0            the version
  *   2            how many lines follow
  *   0 0          epoch, start offset; both ascend strictly
- *   3 1200 */
+ *   3 1200
+ *
+ * Its checksum is in a second file: see checked_file.h. */
 #pragma once
 #include "broker/log/format/small_file.h"
 #include "common/wire/leader_epoch.h"

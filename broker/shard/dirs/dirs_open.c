@@ -352,6 +352,22 @@ static void note_missing(struct finding *f, const char *name)
 		keep_first(&f->dirs->checkpointed, row_new(f->dir, name));
 }
 
+/* Without the checkpoint the logs are opened as after a crash.  Only a leader knows the log starts
+ * now, so these replicas fetch before they may lead: trimmed records would return. */
+static enum err distrust_checkpoint(struct env *env, struct dir *dir, const char *name)
+{
+	enum err e;
+
+	log_warn("dirs", "a checkpoint is damaged and is ignored: check the disk",
+		 F_Z("path", dir->path), F_Z("file", name));
+	dir->was_clean = false;
+	if (strcmp(name, CHECKPOINT_LOG_START) != 0)
+		return ERR_OK;
+	dir->previous_epoch = -1;
+	e = run_marker_write(env, dir->path, -1);
+	return e == ERR_NOSPACE ? ERR_OK : e;
+}
+
 /* An unreadable checkpoint counts as empty: more to scan, a high watermark to learn again. */
 static enum err read_offsets(struct finding *f, const char *name, size_t field)
 {
@@ -360,8 +376,8 @@ static enum err read_offsets(struct finding *f, const char *name, size_t field)
 	enum err e = checkpoint_read(d->env, d->v[f->dir].path, name, &cp);
 	char dir_name[LOGDIR_NAME_MAX];
 
-	if (e && e != ERR_CORRUPT)
-		return e;
+	if (e)
+		return e == ERR_CORRUPT ? distrust_checkpoint(d->env, &d->v[f->dir], name) : e;
 	for (int32_t i = 0; i < cp.n; i++) {
 		snprintf(dir_name, sizeof(dir_name), "%.*s-%d", (int)cp.v[i].topic.n,
 			 cp.v[i].topic.at, cp.v[i].partition);

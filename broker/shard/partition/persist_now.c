@@ -8,6 +8,7 @@
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/producer_rows.h"
 #include "broker/shard/base/shard.h"
+#include "common/base/log.h"
 
 static enum err persist_producers_beside(struct partition *, const struct plog *, const char *dir);
 
@@ -140,6 +141,10 @@ enum err persist_load_epochs(struct env *env, struct partition *p, const char *d
 		epoch_cache_assign(&p->epochs, v[i].epoch, v[i].start_offset);
 	p->epochs.changed_from = INT64_MAX;
 	mem_free(v);
+	if (e == ERR_CORRUPT)
+		log_warn("partition",
+			 EPOCH_FILE " is damaged and is rebuilt from the log: check the disk",
+			 F_Z("dir", dir));
 	return e == ERR_CORRUPT ? ERR_OK : e;
 }
 

@@ -1,5 +1,6 @@
 /* The small files beside the segments, byte for byte. */
 #include "broker/log/adopt.h"
+#include "broker/log/format/checked_file.h"
 #include "broker/log/format/checkpoint.h"
 #include "broker/log/format/clean_marker.h"
 #include "broker/log/format/epoch_file.h"
@@ -47,6 +48,48 @@ TEST(checkpoints_have_kafkas_text)
 	checkpoint_fini(&c);
 	EXPECT_OK(checkpoint_write(&fs.env, DIR_PATH, CHECKPOINT_LOG_START, rows, 0));
 	EXPECT(content_is(&fs, DIR_PATH "/" CHECKPOINT_LOG_START, "0\n0\n"));
+	fakefs_fini(&fs);
+}
+
+static enum err read_checked(struct fakefs *fs)
+{
+	char *text;
+	size_t n;
+	enum err e = checked_file_read(&fs->env, DIR_PATH, "f", 100, &text, &n);
+
+	mem_free(text);
+	return e;
+}
+
+TEST(a_checksum_applies_only_to_the_file_that_it_was_written_for)
+{
+	struct fakefs fs;
+	const uint8_t *at;
+	uint8_t record[24];
+	int64_t n;
+
+	fakefs_init(&fs, 1);
+	EXPECT_OK(checked_file_write(&fs.env, DIR_PATH, "f", "100", 3));
+	EXPECT_OK(read_checked(&fs));
+	fakefs_put(&fs, DIR_PATH "/f", "", 0);
+	EXPECT_EQ(read_checked(&fs), ERR_CORRUPT);
+	fakefs_put(&fs, DIR_PATH "/f", "300", 3);
+	EXPECT_EQ(read_checked(&fs), ERR_CORRUPT);
+	EXPECT_OK(small_file_write(&fs.env, DIR_PATH, "f", "300", 3)); /* as older releases do */
+	EXPECT_OK(read_checked(&fs));
+
+	/* A damaged or torn checksum does not condemn an intact file. */
+	EXPECT_OK(checked_file_write(&fs.env, DIR_PATH, "f", "100", 3));
+	ASSERT(fakefs_get(&fs, DIR_PATH "/f.crc", &at, &n) && n == sizeof(record));
+	memcpy(record, at, sizeof(record));
+	for (int64_t i = 0; i < n; i++) {
+		record[i] ^= 1;
+		fakefs_put(&fs, DIR_PATH "/f.crc", record, n);
+		EXPECT_OK(read_checked(&fs));
+		record[i] ^= 1;
+		fakefs_put(&fs, DIR_PATH "/f.crc", record, i);
+		EXPECT_OK(read_checked(&fs));
+	}
 	fakefs_fini(&fs);
 }
 

@@ -1,0 +1,76 @@
+/* checked_file.c - see checked_file.h. */
+#include "broker/log/format/checked_file.h"
+
+#include <stdio.h>
+
+#include "common/base/crc32c.h"
+#include "common/base/endian.h"
+
+enum { CONTENT_CRC_AT = 16, OWN_CRC_AT = 20, RECORD_BYTES = 24 };
+
+static struct uuid identify_file(struct env *env, const char *dir, const char *name)
+{
+	char path[SMALL_PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/%s", dir, name);
+	return file_id(env, path);
+}
+
+/* The old checksum goes first, because a later file may get the same id again.  Without space or
+ * a descriptor for the new one, the file stays unchecked. */
+enum err checked_file_write(struct env *env, const char *dir, const char *name, const void *at,
+			    size_t n)
+{
+	char crc_name[SMALL_PATH_MAX];
+	uint8_t record[RECORD_BYTES];
+	struct uuid id;
+	enum err e;
+
+	snprintf(crc_name, sizeof(crc_name), "%s" CHECKED_FILE_SUFFIX, name);
+	if (small_file_remove(env, dir, crc_name) == ERR_IO)
+		return ERR_IO;
+	if ((e = small_file_write(env, dir, name, at, n)))
+		return e;
+	id = identify_file(env, dir, name);
+	if (uuid_is_zero(id))
+		return ERR_OK;
+	memcpy(record, id.b, sizeof(id.b));
+	store_be32(record + CONTENT_CRC_AT, crc32c(0, at, n));
+	store_be32(record + OWN_CRC_AT, crc32c(0, record, OWN_CRC_AT));
+	e = small_file_put(env, dir, crc_name, record, sizeof(record));
+	return e == ERR_IO ? e : ERR_OK;
+}
+
+/* The id is compared last: it costs a system call, and matters only after a mismatch. */
+static enum err check_content(struct env *env, const char *dir, const char *name, struct str text)
+{
+	char crc_name[SMALL_PATH_MAX], *bytes;
+	const uint8_t *record;
+	size_t n;
+	enum err e;
+
+	snprintf(crc_name, sizeof(crc_name), "%s" CHECKED_FILE_SUFFIX, name);
+	if ((e = small_file_read(env, dir, crc_name, RECORD_BYTES, &bytes, &n)))
+		return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
+	record = (const uint8_t *)bytes;
+	if (n == RECORD_BYTES && load_be32(record + OWN_CRC_AT) == crc32c(0, record, OWN_CRC_AT) &&
+	    load_be32(record + CONTENT_CRC_AT) != crc32c(0, text.at, text.n)) {
+		struct uuid id = identify_file(env, dir, name);
+
+		e = memcmp(record, id.b, sizeof(id.b)) == 0 ? ERR_CORRUPT : ERR_OK;
+	}
+	mem_free(bytes);
+	return e;
+}
+
+enum err checked_file_read(struct env *env, const char *dir, const char *name, size_t max,
+			   char **at, size_t *n)
+{
+	enum err e = small_file_read(env, dir, name, max, at, n);
+
+	if (!e && (e = check_content(env, dir, name, (struct str){ *at, *n }))) {
+		mem_free(*at);
+		*at = NULL;
+	}
+	return e;
+}

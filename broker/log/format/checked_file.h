@@ -1,0 +1,19 @@
+/* checked_file.h - a small file in one of Kafka's formats, with its checksum in <name>.crc:
+ *
+ *   0 16 the file's id (env.h)    16 4 crc32c of its content    20 4 crc32c of these 20 bytes
+ *
+ * A changed digit still parses, and these formats have no room for a checksum.  Kafka and older
+ * releases ignore <name>.crc and replace the file by a new one, which has another id.  Such a
+ * file is read unchecked, like one whose .crc is missing or torn, so the .crc needs no sync.
+ * Both functions block. */
+#pragma once
+#include "broker/log/format/small_file.h"
+
+#define CHECKED_FILE_SUFFIX ".crc"
+
+/* Like small_file_write. */
+must_check enum err checked_file_write(struct env *, const char *dir, const char *name,
+				       const void *at, size_t n);
+/* Like small_file_read; ERR_CORRUPT if the content has changed since it was written. */
+must_check enum err checked_file_read(struct env *, const char *dir, const char *name, size_t max,
+				      char **at, size_t *n);
