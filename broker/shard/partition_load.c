@@ -176,6 +176,14 @@ static void note_epoch(void *arg, const struct batch *b)
 	epoch_cache_assign(arg, b->leader_epoch, b->base_offset);
 }
 
+static bool is_damaged_id(struct uuid found, struct uuid wanted)
+{
+	char text[UUID_TEXT];
+
+	uuid_text(found, text);
+	return !uuid_eq(found, wanted) && small_file_resembles_id(str_of(text), wanted);
+}
+
 /* The directory is ours when it says so, or says nothing (a kill while it was made).  One of an
  * earlier topic of this name, left from before our start, is put aside, not deleted. */
 static enum err claim(struct open_job *j)
@@ -188,6 +196,17 @@ static enum err claim(struct open_job *j)
 	enum err e = partition_meta_read(env, j->path, &id), asked = ERR_OK;
 	bool is_so = false;
 
+	/* Taken for another topic's, the log would be put aside, and an empty one might lead. */
+	if (!e && is_damaged_id(id, j->p->topic_id)) {
+		log_warn(
+			"partition",
+			"the topic id in partition.metadata is damaged and is rewritten: check the "
+			"disk",
+			F_Z("partition", j->p->dir_name));
+		id = j->p->topic_id;
+		if ((e = partition_meta_write(env, j->path, id)))
+			return e;
+	}
 	if (!e && uuid_eq(id, j->p->topic_id)) {
 		note_claimed(j);
 		return ERR_OK;

@@ -26,5 +26,8 @@ bool small_file_has_content(struct env *, const char *dir, const char *name, con
 must_check enum err small_file_remove(struct env *, const char *dir, const char *name);
 /* What stands behind a key of a small JSON object, without quotes; empty: nothing. */
 struct str small_file_value(struct str text, const char *quoted_key);
+/* Is the text this id, with at most one wrong character?  Ids are random, so no other id is as
+ * close: a file that is, was damaged. */
+bool small_file_resembles_id(struct str text, struct uuid);
 /* The next line without its end; false when none is left.  A last line needs no '\n'. */
 bool small_file_line(struct str *rest, struct str *line);

@@ -42,19 +42,22 @@ static int compare_entries(const void *a, const void *b)
 	return by_id ? by_id : (x->at > y->at) - (x->at < y->at);
 }
 
+/* ERR_CORRUPT: the file has no id, so the entries may be current or stale. */
 static enum err check_id(struct env *env, const char *dir, struct uuid id, bool *is_current)
 {
-	char wanted[UUID_TEXT], *text;
+	struct uuid other;
+	char *text;
 	size_t n;
 	enum err e = small_file_read(env, dir, JOURNAL_ID_FILE, UUID_TEXT, &text, &n);
 
 	*is_current = false;
 	if (e)
-		return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
-	uuid_text(id, wanted);
-	*is_current = str_eq((struct str){ text, n }, str_of(wanted));
+		return e == ERR_NOT_FOUND ? ERR_OK : e == ERR_LIMIT ? ERR_CORRUPT : e;
+	*is_current = small_file_resembles_id((struct str){ text, n }, id);
+	if (!*is_current && uuid_parse((struct str){ text, n }, &other) != ERR_OK)
+		e = ERR_CORRUPT;
 	mem_free(text);
-	return ERR_OK;
+	return e;
 }
 
 static bool has_bytes(struct file *segment, const struct journal_entry *e)
@@ -115,7 +118,15 @@ static enum err replay_segment(struct journal_replay *r, const struct journal_en
 	enum err e;
 
 	snprintf(dir, sizeof(dir), "%s/%.*s", r->root, (int)first->name.n, first->name.at);
-	if ((e = check_id(r->env, dir, first->id, &is_current)))
+	if ((e = check_id(r->env, dir, first->id, &is_current)) == ERR_CORRUPT) {
+		r->has_gap = true;
+		log_error("log",
+			  JOURNAL_ID_FILE " is damaged: this replica may lack its newest records, "
+					  "and needs another replica to fetch them from",
+			  F_Z("dir", r->root), F_STR("partition", first->name));
+		return ERR_OK;
+	}
+	if (e)
 		return e;
 	if (!is_current) {
 		MARK(journal_entry_is_stale);

@@ -70,8 +70,8 @@ void plog_enrol(struct plog *l, struct plog_flush *f, struct journal *journal)
 	f->journal_id = prng_uuid(&l->home.env->prng);
 }
 
-/* In place, because the segments are synced: whichever id a crash leaves, no entry is needed.
- * ERR_NOT_FOUND: it was revoked meanwhile. */
+/* The segments are synced, so whichever id a crash leaves, no entry is needed.  It never leaves a
+ * part of one, which a replay takes for damage.  ERR_NOT_FOUND: the directory is gone. */
 enum err plog_write_journal_id(struct plog_flush *f)
 {
 	char text[UUID_TEXT];
@@ -80,9 +80,7 @@ enum err plog_write_journal_id(struct plog_flush *f)
 	if (uuid_is_zero(f->journal_id))
 		return ERR_OK;
 	uuid_text(f->journal_id, text);
-	e = small_file_put(f->env, f->dir, JOURNAL_ID_FILE, text, strlen(text));
-	if (!e)
-		e = small_file_sync(f->env, f->dir, JOURNAL_ID_FILE);
+	e = small_file_write(f->env, f->dir, JOURNAL_ID_FILE, text, strlen(text));
 	if (e)
 		f->journal_id = (struct uuid){ { 0 } };
 	return plog_is_shortage(e) || e == ERR_NOT_FOUND ? ERR_OK : e;
