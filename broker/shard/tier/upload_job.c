@@ -16,6 +16,7 @@ struct scan {
 	int64_t at;                    /* within the span, like the next two */
 	int64_t buffer_at, buffer_end; /* the bytes in the buffer */
 	int64_t next_offset;
+	size_t n_epochs_begun; /* at or below the last batch */
 	struct open_txns txns;
 	uint32_t checked_crc,
 		sent_crc; /* of the span, as it was checked and as the store reads it */
@@ -73,6 +74,18 @@ static enum err check_crc(struct scan *s, const struct batch *b, uint32_t *chunk
 	return crc == b->crc ? ERR_OK : ERR_CORRUPT;
 }
 
+/* The CRC does not cover a batch's leader epoch, and the store's copy is never repaired. */
+static bool has_known_epoch(struct scan *s, const struct batch *b)
+{
+	const Weir__TierRecords *r = &s->upload->records;
+
+	while (s->n_epochs_begun < r->n_epochs &&
+	       r->epoch_starts[s->n_epochs_begun] <= b->base_offset)
+		s->n_epochs_begun++;
+	return b->leader_epoch == -1 || s->n_epochs_begun == 0 ||
+	       b->leader_epoch == r->epochs[s->n_epochs_begun - 1];
+}
+
 static enum err index_batch(struct scan *s)
 {
 	struct upload *u = s->upload;
@@ -85,7 +98,7 @@ static enum err index_batch(struct scan *s)
 		return e;
 	if (batch_view(&b, s->buffer + (s->at - s->buffer_at), BATCH_HEADER_BYTES) == BATCH_BAD ||
 	    b.size > u->span.n - s->at || b.base_offset < s->next_offset ||
-	    batch_last_offset(&b) >= r->end)
+	    batch_last_offset(&b) >= r->end || !has_known_epoch(s, &b))
 		return ERR_CORRUPT;
 	if (n == 0 || r->chunk_bytes[n - 1] + b.size > TIER_CHUNK_BYTES) {
 		r->chunk_max_timestamps[n++] = -1;
