@@ -77,7 +77,7 @@ static bool is_lowered_by_election(const struct site_log *l, int64_t committed, 
 {
 	const struct image_partition *p = cluster_decided(l->site->cluster, l->topic, l->partition);
 
-	return p && p->loss_epoch > 0 && offset < committed &&
+	return p && (p->loss_epoch > 0 || p->unverified_epoch > 0) && offset < committed &&
 	       offset >= log_cuts_lower(&p->cuts, 0, committed);
 }
 
