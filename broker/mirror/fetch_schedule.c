@@ -310,11 +310,24 @@ static void resume_copying(struct append_waiter *w, struct str records)
 		fetch_schedule(mp);
 }
 
+static bool lacks_marker(const struct mirror_partition *mp)
+{
+	const struct partition *p = mp->partition;
+
+	return !p->doubts_producers &&
+	       copier_lacks_marker(&mp->copier, partition_get_start(p), plog_end(p->log),
+				   producers_first_open(&p->producers));
+}
+
 static void continue_fetching(struct mirror_partition *mp)
 {
 	trim_log(mp);
 	if (!mp->partition)
 		return;
+	if (lacks_marker(mp)) {
+		stop_at_narrow_gap(mp);
+		return;
+	}
 	if (mp->place != PLACE_FETCHING)
 		link_join(link_of(mp->fetcher, mp->copier.broker), mp);
 	else

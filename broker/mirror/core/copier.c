@@ -32,6 +32,7 @@ void copier_init(struct copier *c, const struct copy_view *v)
 			      .regressed_ms = COPIER_NEVER,
 			      .source_start = -1,
 			      .source_end = -1,
+			      .source_stable = -1,
 			      .contact_ms = COPIER_NEVER,
 			      .hole_end = -1,
 			      .complete_ms = COPIER_NEVER,
@@ -496,6 +497,7 @@ enum copier_action copier_take_response(struct copier *c, const struct copy_view
 	}
 	c->source_start = r->log_start_offset;
 	c->source_end = r->high_watermark;
+	c->source_stable = r->last_stable_offset;
 	c->contact_ms = v->now_ms;
 	if (r->diverging_epoch.end_offset >= 0)
 		return take_diverging_epoch(c, v, r);
@@ -553,6 +555,12 @@ void copier_note_refusal(struct copier *c, struct str records)
 	c->is_old_format =
 		records.n > MAGIC_AT && (records.at[MAGIC_AT] == 0 || records.at[MAGIC_AT] == 1);
 	(void)stop_copying(c, MIRROR_PARTITION_INVALID);
+}
+
+bool copier_lacks_marker(const struct copier *c, int64_t start, int64_t end, int64_t first_open)
+{
+	return c->phase == COPIER_COPYING && end >= c->source_end && first_open >= 0 &&
+	       first_open < start && i64_max(first_open, c->source_start) < c->source_stable;
 }
 
 void copier_note_narrow_gap(struct copier *c, int64_t first_open)

@@ -83,6 +83,7 @@ struct copier {
 	int32_t source_epoch; /* of its leader; -1: unknown */
 	int64_t regressed_ms; /* since when Metadata has named a lower epoch */
 	int64_t source_start, source_end, contact_ms; /* last known; -1, -1, COPIER_NEVER */
+	int64_t source_stable; /* its last stable offset in the last fetch; -1: unknown */
 	bool ignores_epochs; /* this leader cannot look up the copy's epochs */
 
 	/* The comparison.  Batches below equal_end agree; differs_from is INT64_MAX at first. */
@@ -137,10 +138,13 @@ void copier_note_append(struct copier *, const struct copy_view *, int64_t bytes
 void copier_note_skip(struct copier *, const struct copy_view *);
 /* The log refused the next batch of `records`: the copier stops. */
 void copier_note_refusal(struct copier *, struct str records);
+/* Is a transaction that began below the copy's start open in the complete copy, but not at the
+ * source?  A reversal can remove its marker, while the new source has a gap for its records. */
+bool copier_lacks_marker(const struct copier *, int64_t start, int64_t end, int64_t first_open);
 /* A gap has fewer offsets than transactions are open before it: the copier stops, and proposes to
  * truncate at the first of them.  That leaves room, because each transaction that is open there
  * frees the offset of its marker.  No read_committed consumer has read further.  The same goes for
- * a stale copy that was kept with open transactions. */
+ * a stale copy that was kept with open transactions, and for one that lacks a marker. */
 void copier_note_narrow_gap(struct copier *, int64_t first_open);
 /* Up to where the log may follow the source's log start now; at most its start if not at all. */
 int64_t copier_get_trim(const struct copier *, const struct copy_view *);

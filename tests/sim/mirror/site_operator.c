@@ -264,11 +264,21 @@ static bool is_at_narrow_gap(const struct site_log *l, const copy_status *s)
 	       s->truncate_offset == producers_first_open(&p->producers);
 }
 
+static bool is_at_deleted_transaction(const struct site_log *l, const copy_status *s)
+{
+	const struct partition *p = site_log_leader(l);
+
+	return p && s->truncate_offset == producers_first_open(&p->producers) &&
+	       s->truncate_offset < l->site->sites->ledger[l->index].trimmed_to &&
+	       p->mirroring.has_truncation;
+}
+
 static void check_stop(const struct site_log *l, const copy_status *s)
 {
 	const struct sites *all = l->site->sites;
 
-	if (s->state == MIRROR_PARTITION_DIVERGED && l->kind != UNCLEAN && !is_at_narrow_gap(l, s))
+	if (s->state == MIRROR_PARTITION_DIVERGED && l->kind != UNCLEAN &&
+	    !is_at_narrow_gap(l, s) && !is_at_deleted_transaction(l, s))
 		site_log_fail(l, "it has stopped as diverged at %lld, but the source lost nothing",
 			      (long long)s->truncate_offset);
 	if (s->state == MIRROR_PARTITION_GAP && s->gap_end > all->ledger[l->index].trimmed_to)

@@ -387,6 +387,28 @@ static void a_replica_that_was_away_sets_its_records_aside(struct stage *s)
 	sites_close(all);
 }
 
+/* The copy never saw the transaction, so the log that the old source follows has no marker. */
+static void a_reversal_removes_the_marker_of_a_deleted_transaction(struct stage *s)
+{
+	struct sites *all = open_mirror(s, (struct site_options){ 0 });
+	struct site_log *copy = hold_transaction(all), *source = site_log_other(copy);
+	int64_t start;
+
+	operator_order(all->copy, ORDER(PAUSE));
+	WAIT_UNTIL(all, end_of(source) > end_of(copy) + 10);
+	start = end_of(source);
+	operator_trim(source, start);
+	operator_order(all->copy, ORDER(RESUME));
+	WAIT_UNTIL(all, (operator_repair(all), end_of(copy) > start + 3));
+	operator_fail_over(all);
+	expect(s, has_open_transaction(source), "the transaction to outlast the failover");
+	all->source->holds_transactions = false;
+	operator_reverse(all);
+	operator_verify(all);
+	WAIT_UNTIL(all, (operator_repair(all), !has_open_transaction(source)));
+	sites_close(all);
+}
+
 /* The new source deletes the offsets at which the old leader has records that nobody committed, so
  * in the copy the old epoch seems to include them. */
 static void an_old_leaders_tail_lies_in_a_gap_of_the_copy(struct stage *s)
@@ -423,6 +445,7 @@ const struct scene mirror_scenes[] = {
 	SCENE(a_lagging_source_leader_is_no_divergence),
 	SCENE(the_source_trims_records_that_were_not_copied),
 	SCENE(a_gap_is_too_narrow_for_the_open_transactions),
+	SCENE(a_reversal_removes_the_marker_of_a_deleted_transaction),
 	SCENE(a_replica_returns_with_records_of_an_accepted_gap),
 	SCENE(a_copy_begins_inside_a_batch),
 	SCENE(an_idle_copy_follows_the_sources_log_start),
