@@ -220,5 +220,9 @@ int64_t plog_written(const struct plog *);
  * that begins here, until a minute has passed (recovery_point.c). */
 must_check enum err plog_void_point(struct env *, const char *dir);
 must_check enum err plog_point_is_void(struct env *, const char *dir, bool *is_void);
+/* Before a close, which then leaves recovery-point-lowered.  True: there is one, and the caller
+ * removes it once the checkpoints have this log's offsets. */
+bool plog_leave_lowered(struct plog *);
+must_check enum err plog_remove_lowered(struct env *, const char *dir); /* without a sync */
 /* Any byte of a batch (recover.c). */
 must_check enum err plog_has_records(struct env *, const char *dir, bool *has_some);

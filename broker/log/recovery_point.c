@@ -6,8 +6,8 @@
  * point first writes the point it leaves into a file of the partition, "0\n<offset>\n", which
  * caps the checkpoint's at the next start.  Zero is also what a log begins with whose name another
  * one had a moment ago (a topic created anew, a replica moved away and back).  A flush removes it
- * once the checkpoint must have followed (a minute of appends later), a clean close at once.  Kafka
- * ignores the file. */
+ * once the checkpoint must have followed (a minute of appends later), a clean stop after its last
+ * checkpoint.  Kafka ignores the file. */
 #include "broker/log/append.h"
 #include "broker/log/format/small_file.h"
 #include "broker/log/state.h"
@@ -97,6 +97,19 @@ static enum err read_point(struct env *env, const char *dir, int64_t *point)
 	*point = i64_max(*point, 0);
 	mem_free(text);
 	return ERR_OK;
+}
+
+bool plog_leave_lowered(struct plog *l)
+{
+	bool was_lowered = l->is_lowered;
+
+	l->is_lowered = false;
+	return was_lowered;
+}
+
+enum err plog_remove_lowered(struct env *env, const char *dir)
+{
+	return small_file_remove(env, dir, FILE_NAME);
 }
 
 bool plog_has_stale_point(const struct plog *l)

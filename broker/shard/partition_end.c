@@ -86,6 +86,7 @@ void partition_close(struct partition *p, bool is_synced)
 	}
 	p->recovery_point = plog_recovery_point(p->log);
 	end = plog_end(p->log);
+	p->has_lowered_point = plog_leave_lowered(p->log);
 	closed = is_synced ? plog_close_synced(p->log) : plog_close(p->log);
 	p->log = NULL;
 	if (!closed)

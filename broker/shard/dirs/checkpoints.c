@@ -353,6 +353,46 @@ static void tell_next_shard(struct call *call)
 	start(c, false);
 }
 
+static bool find_lowered_point(const struct partition *p, const struct dir_writer *c,
+			       char path[PARTITION_PATH_MAX])
+{
+	if (p->dir != c->dir || !p->has_lowered_point || p->state != PARTITION_OPEN)
+		return false;
+	partition_path(p, path);
+	return true;
+}
+
+static void remove_lowered_point(struct partition *p, void *arg)
+{
+	const struct dir_writer *c = arg;
+	char path[PARTITION_PATH_MAX];
+
+	if (find_lowered_point(p, c, path))
+		(void)!plog_remove_lowered(c->env, path);
+}
+
+static void sync_removal(struct partition *p, void *arg)
+{
+	const struct dir_writer *c = arg;
+	char path[PARTITION_PATH_MAX];
+
+	if (find_lowered_point(p, c, path))
+		(void)!c->env->files->sync_dir(c->env, path);
+}
+
+/* The checkpoints now have the offsets that these files stood in for.  One that stays only makes
+ * the next start scan its log.  The syncs come last, so that they share one commit. */
+static void remove_lowered_points(struct dir_writer *c)
+{
+	for (int k = 0; k < KINDS; k++)
+		if (c->rows[k].written != c->rows[k].digest)
+			return;
+	for (int i = 0; i < c->broker->n_shards; i++)
+		pass_all(c->broker->shards[i], remove_lowered_point, c);
+	for (int i = 0; i < c->broker->n_shards; i++)
+		pass_all(c->broker->shards[i], sync_removal, c);
+}
+
 /* The loops have ended, so every shard's partitions may be read from here. */
 void checkpoints_finish(struct checkpoints *all)
 {
@@ -364,5 +404,6 @@ void checkpoints_finish(struct checkpoints *all)
 			pass_all(c->broker->shards[i], gather, c);
 		write_work(&c->job);
 		write_done(&c->job);
+		remove_lowered_points(c);
 	}
 }

@@ -140,6 +140,7 @@ struct partition {
 	uint32_t epochs_saved; /* version on disk */
 	uint32_t epochs_deferred; /* version that adds to it only an epoch without records */
 	bool is_saving_epochs;
+	bool has_lowered_point; /* its closed log has left that file: plog_leave_lowered */
 	bool lacks_producers; /* the snapshot of a roll could not be written */
 	bool doubts_producers; /* a truncation went before, and they could not be built again yet */
 	struct list to_journal, in_journal; /* on the shard's lists (flushing.c) */
