@@ -312,18 +312,22 @@ static bool take_partition(struct fetch_line *line, const struct fetch_response_
 		fetcher_find(link->fetcher, t->topic, t->topic_id, r->partition_index);
 	struct str records = { (const char *)r->records.at, (size_t)i32_max(r->records.n, 0) };
 	uint64_t stamp = mp ? mp->told[line - link->lines] : 0;
+	enum copier_action action;
 	struct copy_view view;
 
 	if (!mp || mp->place != PLACE_FETCHING || mp->link != link || mp->stamp != stamp)
 		return true;
 	view = fetch_make_view(mp);
 	link_note_silence(mp, &view);
-	mp->is_heard |= line == &link->lines[LINE_SESSION];
+	action = copier_take_response(&mp->copier, &view, r);
+	/* An error or a redirection tells no range that silence could confirm. */
+	mp->is_heard = (mp->is_heard || line == &link->lines[LINE_SESSION]) &&
+		       mp->copier.contact_ms == view.now_ms;
 	if (records.n > 0) {
 		list_remove(&mp->queue);
 		list_push_back(&link->members, &mp->queue);
 	}
-	fetch_carry_out(mp, copier_take_response(&mp->copier, &view, r), records);
+	fetch_carry_out(mp, action, records);
 	return mp->place != PLACE_FETCHING || mp->stamp != stamp;
 }
 
