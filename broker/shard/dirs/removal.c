@@ -288,6 +288,14 @@ static bool is_a_nodes(struct env *env, const char *path)
 	return meta_properties_read(env, path, &whose) != ERR_NOT_FOUND;
 }
 
+/* A full disk has kept a new replica from writing its partition.metadata. */
+static bool is_unfinished(struct env *env, const char *path)
+{
+	bool has_records;
+
+	return !is_a_nodes(env, path) && !plog_has_records(env, path, &has_records) && !has_records;
+}
+
 static void trash_outdated(struct env *env, struct removal *r, const char *path)
 {
 	char to[PARTITION_PATH_MAX];
@@ -319,6 +327,8 @@ static void rename_one(struct env *env, struct removal *r)
 		/* Never a directory that a later topic of this name has made since. */
 		if (!e && !uuid_eq(id, r->topic_id))
 			return;
+		if (e == ERR_NOT_FOUND && r->fate == LOGDIR_DELETE && is_unfinished(env, path))
+			e = ERR_OK;
 	}
 	if (!uuid_is_zero(r->spared_id)) {
 		e = partition_meta_read(env, path, &id);
