@@ -194,6 +194,16 @@ void operator_order(struct site *s, Weir__AlterMirrorTopics__Action action)
 	insist_on_orders(s, &o);
 }
 
+void operator_order_topic(struct site *s, Weir__AlterMirrorTopics__Action action, int kind)
+{
+	struct orders o;
+
+	init_orders(&o, s, action);
+	o.all.topics += kind;
+	o.all.n_topics = 1;
+	insist_on_orders(s, &o);
+}
+
 void operator_trim(struct site_log *l, int64_t offset)
 {
 	struct delete_records_request_partition part = { l->partition, offset };

@@ -11,6 +11,7 @@ typedef struct weir_mirror_status_response_partition copy_status;
 void operator_create_mirror(struct sites *);
 /* For all topics of the site. */
 void operator_order(struct site *, Weir__AlterMirrorTopics__Action);
+void operator_order_topic(struct site *, Weir__AlterMirrorTopics__Action, int kind);
 void operator_trim(struct site_log *, int64_t offset); /* tries once */
 void operator_delete_topic(struct site *, int kind);
 /* False: the leader does not respond.  The reason for a stop is checked. */

@@ -251,6 +251,25 @@ static void a_copy_that_missed_tombstones_stops(struct stage *s)
 	sites_close(all);
 }
 
+/* The other topics keep the session alive.  A seal begins a leader epoch, so the first response to
+ * the resumed topic is an error. */
+static void an_error_does_not_prove_that_a_copy_is_complete(struct stage *s)
+{
+	struct sites *all =
+		open_mirror(s, (struct site_options){ .tombstone_ms = 1000, .is_synced = true });
+
+	pass_ms(s, 1000);
+	operator_order_topic(all->copy, ORDER(PAUSE), COMPACTED);
+	pass_ms(s, 3500);
+	operator_order_topic(all->source, ORDER(SEAL), COMPACTED);
+	operator_order_topic(all->source, ORDER(UNSEAL), COMPACTED);
+	pass_ms(s, 100);
+	operator_order_topic(all->copy, ORDER(RESUME), COMPACTED);
+	(void)wait_for_state(log_of(all->copy, COMPACTED), MIRROR_PARTITION_STALE);
+	operator_verify(all);
+	sites_close(all);
+}
+
 static void a_recreated_topic_is_not_appended_to_its_copy(struct stage *s)
 {
 	struct sites *all = open_mirror(s, (struct site_options){ 0 });
@@ -450,6 +469,7 @@ const struct scene mirror_scenes[] = {
 	SCENE(a_copy_begins_inside_a_batch),
 	SCENE(an_idle_copy_follows_the_sources_log_start),
 	SCENE(a_copy_that_missed_tombstones_stops),
+	SCENE(an_error_does_not_prove_that_a_copy_is_complete),
 	SCENE(a_recreated_topic_is_not_appended_to_its_copy),
 	SCENE(the_sources_epoch_overtakes_the_copys),
 	SCENE(offsets_are_clamped_to_a_slow_copy),
