@@ -150,6 +150,7 @@ static enum err read_state(struct recover *r, int64_t end, char *why, size_t cap
 	}
 	if (e == ERR_OK && state != NULL)
 		r->term = i64_max(r->term, state->term);
+	r->has_lost_end = end < file.synced_end;
 	r->is_member = e == ERR_OK && state != NULL;
 	quorum_state_close(&file);
 	arena_fini(&arena);

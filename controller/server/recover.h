@@ -21,6 +21,7 @@ struct recover {
 	int64_t term;                    /* the newest that this disk has heard of */
 	int64_t last_ms;                 /* wall clock of the newest record; -1: it is not told */
 	bool is_member;                  /* the directory has a quorum-state */
+	bool has_lost_end; /* the log ends before records that were synced: no controller starts */
 	bool is_old;                     /* the image may be months behind: further ahead */
 	bool is_adoption;                /* the image is Kafka's */
 	struct history_position seen;    /* the highest numbers that brokers have told */

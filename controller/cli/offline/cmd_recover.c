@@ -458,7 +458,7 @@ int cmd_quorum_recover(struct cli *cli)
 		code = ask_voters(cli, &r);
 	if (!code)
 		code = ask_brokers(cli, &r, &s);
-	if (!code && n_sources == 0 && recover_is_alone(&r) && !s.is_behind &&
+	if (!code && n_sources == 0 && recover_is_alone(&r) && !r.has_lost_end && !s.is_behind &&
 	    !cli_switch(cli, "accept-loss"))
 		code = cli_fail(cli, CLI_UNSAFE,
 				"controller %d can lead without any other controller: start it; "

@@ -18,6 +18,7 @@
 #include "controller/server/mlog/mlog_priv.h"
 
 static enum err check_promise(const struct mlog *, char *why, size_t cap);
+static enum err check_synced_end(const struct mlog *, int64_t last_file, char *why, size_t cap);
 static void recovered(void *arg, const struct mlog_head *, const uint8_t *, bool is_snapshot);
 static enum err open_file(struct mlog *, const struct mlog_found *);
 static void remember(struct mlog *, const struct mlog_head *, const uint8_t *);
@@ -57,6 +58,8 @@ enum err mlog_open(struct env *env, const struct mlog_options *o, const struct m
 		ASSERT(l->end == found.end);
 		e = check_promise(l, why, cap);
 	}
+	if (e == ERR_OK)
+		e = check_synced_end(l, found.last_file, why, cap);
 	if (e == ERR_OK) {
 		l->snapshot = i64_max(found.snapshot, 0);
 		l->snapshot_epoch = found.snapshot_epoch;
@@ -88,6 +91,21 @@ static enum err check_promise(const struct mlog *l, char *why, size_t cap)
 		       "or, if other controllers have the metadata, set this directory aside and "
 		       "start on an empty one, as a new member",
 		       l->options.dir, l->end == 0 ? "is empty" : "ends too early");
+	return ERR_CORRUPT;
+}
+
+/* A truncated file, or damage in its last records, looks like a torn write.  But this voter has
+ * acknowledged them: with a voter that lags it would elect a leader that erases them everywhere. */
+static enum err check_synced_end(const struct mlog *l, int64_t last_file, char *why, size_t cap)
+{
+	if (l->end >= l->state_file.synced_end)
+		return ERR_OK;
+	(void)snprintf(why, cap,
+		       "%s/%020lld.log is damaged: it lacks records %lld to %lld, which were on "
+		       "disk. If other controllers have the metadata, set this directory aside and "
+		       "start on an empty one, as a new member; otherwise run weir quorum recover",
+		       l->options.dir, (long long)(last_file < 0 ? l->end : last_file),
+		       (long long)l->end, (long long)l->state_file.synced_end - 1);
 	return ERR_CORRUPT;
 }
 
@@ -376,8 +394,8 @@ static void round_work(struct job *j)
 
 	r->result = mlog_check_home(l);
 	/* A promise comes down before the log does. */
-	if (r->result == ERR_OK && left < l->state_file.log_end)
-		r->result = quorum_state_promise(l->env, l->options.dir, &l->state_file, left);
+	if (r->result == ERR_OK)
+		r->result = quorum_state_lower_ends(l->env, l->options.dir, &l->state_file, left);
 	if (r->result == ERR_OK && r->work.has_install)
 		r->result = install_files(l, r);
 	if (r->result == ERR_OK && r->work.cut >= 0)
@@ -428,7 +446,7 @@ static enum err write_records(struct mlog *l, struct mlog_round *r)
 	}
 	if (e == ERR_OK && begins)
 		e = quorum_state_promise(l->env, l->options.dir, &l->state_file, r->end);
-	return e;
+	return e == ERR_OK ? quorum_state_note_synced(&l->state_file, r->end) : e;
 }
 
 static enum err cut_files(struct mlog *l, struct mlog_round *r)

@@ -18,7 +18,8 @@
  *
  * Torn or rotten?  An entry that does not check may be what a crash left of writes that were never
  * synced, and so never answered: it is cut off, with the rest.  But if a later entry says that the
- * log was durable beyond it, the disk has lost what it had promised, and opening is refused. */
+ * log was durable beyond it, the disk has lost what it had promised, and opening is refused.  For
+ * the last entries quorum-state says so (quorum_state.h). */
 #pragma once
 #include "cluster/records.pb-c.h"
 #include "common/base/arena.h"

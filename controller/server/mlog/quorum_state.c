@@ -11,6 +11,7 @@
 #include "common/base/endian.h"
 
 #define HEAD 16
+#define TRAILER 12
 
 static enum err settle(struct env *, const char *dir, struct quorum_state_file *);
 static enum err write_slot(struct env *, const char *dir, struct quorum_state_file *);
@@ -35,6 +36,16 @@ static Weir__QuorumState *read_slot(const uint8_t *at, size_t n, struct arena *a
 		return NULL;
 	*number = load_be64(at + 8);
 	return weir__quorum_state__unpack(&take, size, at + HEAD);
+}
+
+/* Of a slot that checks. */
+static int64_t read_synced_end(const uint8_t *slot, size_t n)
+{
+	size_t at = HEAD + load_be32(slot);
+
+	if (at + TRAILER > n || load_be32(slot + at + 8) != crc32c(0, slot + at, 8))
+		return 0;
+	return (int64_t)load_be64(slot + at);
 }
 
 enum err quorum_state_open(struct env *env, const char *dir, struct quorum_state_file *f,
@@ -81,6 +92,7 @@ enum err quorum_state_look(struct env *env, const char *dir, struct quorum_state
 		if (m == NULL || number <= f->writes)
 			continue;
 		f->writes = number;
+		f->synced_end = read_synced_end(bytes + at, size_min(got - at, QUORUM_SLOT));
 		*out = m;
 	}
 	if (*out != NULL) {
@@ -113,7 +125,7 @@ static uint8_t *slot_of(uint8_t *slots, uint64_t number)
 }
 
 /* Two messages one after the other are one, for protobuf. */
-static void fill_slot(uint8_t *slot, const struct quorum_state_file *f)
+static void fill_slot(uint8_t *slot, const struct quorum_state_file *f, uint64_t number)
 {
 	Weir__QuorumStateLogEnd end = WEIR__QUORUM_STATE_LOG_END__INIT;
 	size_t n = f->n;
@@ -122,8 +134,10 @@ static void fill_slot(uint8_t *slot, const struct quorum_state_file *f)
 	memcpy(slot + HEAD, f->state, n);
 	n += weir__quorum_state_log_end__pack(&end, slot + HEAD + n);
 	store_be32(slot, (uint32_t)n);
-	store_be64(slot + 8, f->writes);
+	store_be64(slot + 8, number);
 	store_be32(slot + 4, crc32c(0, slot + 8, HEAD - 8 + n));
+	store_be64(slot + HEAD + n, (uint64_t)f->synced_end);
+	store_be32(slot + HEAD + n + 8, crc32c(0, slot + HEAD + n, 8));
 }
 
 /* What was read may be in the page cache alone: after a failed sync it counts as clean there, and
@@ -136,9 +150,9 @@ static enum err settle(struct env *env, const char *dir, struct quorum_state_fil
 	char path[4096], fresh[4096];
 	enum err e;
 
-	fill_slot(slot_of(slots, f->writes), f);
+	fill_slot(slot_of(slots, f->writes), f, f->writes);
 	f->writes++;
-	fill_slot(slot_of(slots, f->writes), f);
+	fill_slot(slot_of(slots, f->writes), f, f->writes);
 	file_put(f->file);
 	f->file = NULL;
 	path_of(dir, "", path);
@@ -173,28 +187,60 @@ enum err quorum_state_promise(struct env *env, const char *dir, struct quorum_st
 	return write_slot(env, dir, f);
 }
 
-static enum err write_slot(struct env *env, const char *dir, struct quorum_state_file *f)
+enum err quorum_state_lower_ends(struct env *env, const char *dir, struct quorum_state_file *f,
+				 int64_t end)
+{
+	if (f->n == 0 || end >= i64_max(f->log_end, f->synced_end))
+		return ERR_OK;
+	f->log_end = i64_min(f->log_end, end);
+	f->synced_end = i64_min(f->synced_end, end);
+	return write_slot(env, dir, f);
+}
+
+/* Leaves the slot of the last synced write alone. */
+static enum err write_next_slot(const struct quorum_state_file *f)
 {
 	uint8_t slot[QUORUM_SLOT] = { 0 };
 	struct file_iov iov = { slot, sizeof(slot) };
+
+	fill_slot(slot, f, f->writes + 1);
+	return f->file->ops->writev(f->file, &iov, 1, (int64_t)(f->writes % 2) * QUORUM_SLOT);
+}
+
+/* Nothing depends on the copy, so a full disk may refuse it. */
+static enum err write_copy(const struct quorum_state_file *f)
+{
+	enum err e = write_next_slot(f);
+
+	return e == ERR_NOSPACE ? ERR_OK : e;
+}
+
+enum err quorum_state_note_synced(struct quorum_state_file *f, int64_t end)
+{
+	if (f->n == 0)
+		return ERR_OK;
+	f->synced_end = end;
+	return write_copy(f);
+}
+
+static enum err write_slot(struct env *env, const char *dir, struct quorum_state_file *f)
+{
 	char path[4096];
 	bool is_first = f->writes == 0;
 	enum err e = ERR_OK;
 
-	f->writes++;
-	fill_slot(slot, f);
 	path_of(dir, "", path);
 	if (f->file == NULL)
 		e = env->files->open(env, path, FILE_READ | FILE_WRITE | FILE_CREATE, &f->file);
 	if (e == ERR_OK)
-		e = f->file->ops->writev(f->file, &iov, 1,
-					 (int64_t)((f->writes + 1) % 2) * QUORUM_SLOT);
+		e = write_next_slot(f);
+	f->writes++;
 	if (e == ERR_OK)
 		e = f->file->ops->sync(f->file);
 	/* A new file is only found again after a power loss when its directory is synced. */
 	if (e == ERR_OK && is_first)
 		e = env->files->sync_dir(env, dir);
-	return e;
+	return e == ERR_OK ? write_copy(f) : e;
 }
 
 void quorum_state_close(struct quorum_state_file *f)

@@ -374,7 +374,7 @@ mutant term_is_not_read controller/server/quorum/quorum.c 's/f\.term = m->term;/
 mutant vote_is_not_synced controller/server/mlog/quorum_state.c \
 	's/e = f->file->ops->sync\(f->file\);/e = ERR_OK;/'
 by unit/controller/mlog_test
-mutant vote_has_one_slot controller/server/mlog/quorum_state.c 's/\(f->writes \+ 1\) % 2/0/'
+mutant vote_has_one_slot controller/server/mlog/quorum_state.c 's/f->writes % 2/0/'
 mutant told_before_it_is_on_disk controller/server/quorum/quorum.c \
 	's/(static void send_all.*?)o->after <= q->raft\.persisted/$1o->after <= INT64_MAX - 1/s'
 by unit/controller/mlog_test

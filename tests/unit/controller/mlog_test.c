@@ -3,6 +3,7 @@
 
 #include "controller/server/mlog/mlog_disk.h"
 #include "controller/server/mlog/mlog_erase.h"
+#include "controller/server/mlog/quorum_state.h"
 #include "tests/lib/test.h"
 #include "tests/unit/controller/mlogkit.h"
 
@@ -736,6 +737,65 @@ TEST(a_vote_that_was_told_is_never_forgotten)
 			mlogkit_close(&r);
 			r.fs.fail_after = -1;
 		}
+		mlogkit_fini(&r);
+	}
+}
+
+static void flip_state_byte(struct mlogkit *r, int64_t at)
+{
+	struct file *f = NULL;
+	uint8_t byte;
+	size_t got;
+
+	EXPECT_OK(
+		r->fs.env.files->open(&r->fs.env, DIR "/quorum-state", FILE_READ | FILE_WRITE, &f));
+	EXPECT_OK(f->ops->read(f, &byte, 1, at, &got));
+	byte ^= 1;
+	EXPECT_OK(f->ops->writev(f, &(struct file_iov){ &byte, 1 }, 1, at));
+	file_put(f);
+}
+
+TEST(damage_to_one_slot_takes_no_vote_back)
+{
+	for (int slot = 0; slot < 2; slot++) {
+		struct mlogkit r;
+
+		mlogkit_init(&r);
+		EXPECT_OK(mlogkit_open(&r));
+		for (int64_t term = 1; term <= 3; term++) {
+			mlogkit_put_term(&r, term);
+			EXPECT(mlogkit_run());
+		}
+		mlogkit_close(&r);
+		flip_state_byte(&r, slot * QUORUM_SLOT + 17);
+		EXPECT_OK(mlogkit_open(&r));
+		EXPECT_EQ(mlog_state(r.log)->vote, 3);
+		mlogkit_fini(&r);
+	}
+}
+
+/* Also at the end of a batch, and at a second start. */
+TEST(a_log_that_lost_synced_records_is_refused)
+{
+	for (int64_t lost = 1, all = 1; lost <= all; lost++) {
+		struct mlogkit r;
+		struct file *f;
+
+		mlogkit_init(&r);
+		EXPECT_OK(mlogkit_open(&r));
+		mlogkit_put_term(&r, 1);
+		EXPECT(mlogkit_run());
+		for (int i = 0; i < 3; i++) {
+			mlogkit_append(&r, 1);
+			EXPECT(mlogkit_run());
+		}
+		mlogkit_close(&r);
+		all = file_size(&r, 0);
+		f = file_at(&r, 0);
+		EXPECT_OK(f->ops->truncate(f, all - lost));
+		file_put(f);
+		EXPECT_EQ(mlogkit_open(&r), ERR_CORRUPT);
+		EXPECT_EQ(mlogkit_open(&r), ERR_CORRUPT);
 		mlogkit_fini(&r);
 	}
 }
