@@ -91,6 +91,19 @@ const struct found *plog_names_last(const struct plog_names *names, const char *
 	return NULL;
 }
 
+bool plog_names_shows_lost_log(const struct plog_names *names, const struct found *f)
+{
+	if (!found_is(f, ".index") || plog_names_find(names, f->base, ".log") ||
+	    plog_names_last(names, ".log", f->base) ||
+	    !plog_names_find(names, f->base, ".timeindex"))
+		return false;
+	for (int32_t i = 0; i < names->n; i++)
+		if (str_has_suffix(str_of(names->v[i].suffix), STR(".swap")) ||
+		    (names->v[i].base >= f->base && found_is(&names->v[i], ".log.deleted")))
+			return false;
+	return plog_names_last(names, ".log", INT64_MAX) != NULL;
+}
+
 bool found_is(const struct found *f, const char *suffix)
 {
 	return strcmp(f->suffix, suffix) == 0;

@@ -30,4 +30,7 @@ void plog_names_remove(struct plog_names *, const struct found *);
 const struct found *plog_names_find(const struct plog_names *, int64_t base, const char *suffix);
 /* The newest one at or below `upto`, or NULL. */
 const struct found *plog_names_last(const struct plog_names *, const char *suffix, int64_t upto);
+/* Is this the .index of a segment before the first one, whose .log has vanished?  Retention and
+ * compaction rename a .log first, so what they leave has another name beside it. */
+bool plog_names_shows_lost_log(const struct plog_names *, const struct found *);
 bool found_is(const struct found *, const char *suffix);

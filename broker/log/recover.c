@@ -12,7 +12,7 @@
  *   .cleaned          unlinked: compaction had not finished writing; and with it every .swap at or
  *                     above its base, whose group is incomplete
  *   .log.swap         complete: replaces the originals it covers, then loses the suffix
- *   index, no .log    unlinked
+ *   index, no .log    unlinked; but see replace_lost_logs
  *   .log, no index    the index is rebuilt
  *   .corrupt          kept for a person to look at; while the log ends below it, it is
  * incomplete */
@@ -199,9 +199,37 @@ static enum err finish_swaps(struct plog *l, const struct plog_names *names, boo
 	return ERR_OK;
 }
 
-/* Each round of clearing changes names, so look again until nothing is left to clear. */
-static enum err tidy(struct plog *l, struct plog_names *known, struct plog_names *names)
+/* Without its first segment the log would start later, and all followers would delete these
+ * records once it leads.  An empty file in its place is damage that is repaired like any other. */
+static enum err replace_lost_logs(struct plog *l, const struct plog_names *names, int64_t start,
+				  bool *changed)
 {
+	enum err e = ERR_OK;
+
+	for (int32_t i = names->n - 1; i >= 0 && !e; i--) {
+		struct segment lost;
+
+		if (!plog_names_shows_lost_log(names, &names->v[i]) ||
+		    plog_names_last(names, ".log", start))
+			continue;
+		segment_init(&lost, names->v[i].base, 0);
+		log_error(
+			"log",
+			"a segment's .log file is missing, and an empty one takes its place until "
+			"it is repaired: check the disk",
+			F_Z("dir", l->dir), F_I64("segment", lost.base));
+		e = segment_create(&l->home, &lost, 0);
+		segment_close(&lost);
+		*changed = true;
+	}
+	return e;
+}
+
+/* Each round of clearing changes names, so look again until nothing is left to clear. */
+static enum err tidy(struct plog *l, struct plog_names *known, int64_t start,
+		     struct plog_names *names)
+{
+	bool is_first = true; /* later rounds see what the clearing has left */
 	enum err e = ERR_OK;
 
 	if (known) {
@@ -212,7 +240,10 @@ static enum err tidy(struct plog *l, struct plog_names *known, struct plog_names
 		changed = false;
 		if (!known)
 			e = list_dir(l, names);
-		if (!e)
+		if (!e && is_first)
+			e = replace_lost_logs(l, names, start, &changed);
+		is_first = false;
+		if (!e && !changed)
 			e = clear_leftovers(l, names, &changed);
 		if (!e && !changed)
 			e = finish_swaps(l, names, &changed);
@@ -240,7 +271,7 @@ enum err plog_settle_exchanges(struct env *env, const char *dir, struct plog_nam
 	l = mem_alloc(sizeof(*l) + dir_n); /* tidy needs only the place of a log */
 	memcpy(l->dir, dir, dir_n);
 	l->home = (struct segment_home){ .env = env, .dir = l->dir };
-	e = tidy(l, NULL, names);
+	e = tidy(l, NULL, INT64_MAX, names);
 	mem_free(l);
 	return e ? e : env->files->sync_dir(env, dir);
 }
@@ -407,7 +438,7 @@ enum err plog_load(struct plog *l, const struct plog_options *o, struct plog_rec
 
 	if (o->is_new)
 		return begin_new(l);
-	e = tidy(l, o->names, &names);
+	e = tidy(l, o->names, o->start_offset, &names);
 	l->has_holes = names.has_holes;
 	if (e == ERR_OK && names.has_journal_id)
 		e = drop_journal_id(l);

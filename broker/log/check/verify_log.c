@@ -160,6 +160,24 @@ static void check_txn_checksums(struct look *k)
 	plog_names_free(&names);
 }
 
+/* No gap between two segments shows these. */
+static void check_lost_logs(struct look *k)
+{
+	struct segment_home home = { .dir = k->log->dir };
+	char path[SEGMENT_PATH_MAX];
+	struct plog_names names;
+
+	if (plog_names_read(k->v->env, k->log->dir, &names))
+		return;
+	for (int32_t i = 0; i < names.n; i++) {
+		if (!plog_names_shows_lost_log(&names, &names.v[i]))
+			continue;
+		segment_path(path, &home, names.v[i].base, ".log");
+		k->v->fault(k->v->arg, path, -1, "it is missing, but its indexes are there");
+	}
+	plog_names_free(&names);
+}
+
 static void check_producers(struct look *k, const char *name, int64_t offset)
 {
 	struct producer_row *rows;
@@ -193,6 +211,7 @@ static void check_small_files(struct look *k)
 			check_producers(k, k->names.v[i].name, at);
 	if (verify_has(&k->names, TXN_CHECKSUMS_FILE) && !k->v->unfit && !is_exchanging(k))
 		check_txn_checksums(k);
+	check_lost_logs(k);
 }
 
 /* ---- a segment ------------------------------------------------------------------------------- */
