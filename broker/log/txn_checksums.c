@@ -100,6 +100,11 @@ static bool fits_segment(const struct txn_checksum *c, const struct plog_names *
 	return c->bytes < 0 || (c->bytes == log->bytes && plog_names_find(names, c->end, ".log"));
 }
 
+static bool lacks_segment(const struct txn_checksum *c, const struct plog_names *names)
+{
+	return !plog_names_find(names, c->base, ".log") && plog_names_last(names, ".log", c->base);
+}
+
 static bool is_intact(const uint8_t *at, size_t size)
 {
 	return size >= HEAD_BYTES + CRC_BYTES && load_be16(at) == 0 &&
@@ -107,8 +112,10 @@ static bool is_intact(const uint8_t *at, size_t size)
 	       load_be32(at + size - CRC_BYTES) == crc32c(0, at, size - CRC_BYTES);
 }
 
-enum err txn_checksums_read(struct env *env, const char *dir, const struct plog_names *names,
-			    struct txn_checksums *all)
+static enum err read_matching(struct env *env, const char *dir, const struct plog_names *names,
+			      bool (*is_wanted)(const struct txn_checksum *,
+						const struct plog_names *),
+			      struct txn_checksums *all)
 {
 	const struct found *snapshot = plog_names_last(names, ".snapshot", INT64_MAX);
 	size_t size, n;
@@ -129,9 +136,21 @@ enum err txn_checksums_read(struct env *env, const char *dir, const struct plog_
 					  .bytes = (int64_t)load_be64(at + 16),
 					  .crc = load_be32(at + 24) };
 
-		if (c.end <= snapshot->base && fits_segment(&c, names))
+		if (c.end <= snapshot->base && is_wanted(&c, names))
 			all->v[all->n++] = c;
 	}
 	mem_free(bytes);
 	return ERR_OK;
+}
+
+enum err txn_checksums_read(struct env *env, const char *dir, const struct plog_names *names,
+			    struct txn_checksums *all)
+{
+	return read_matching(env, dir, names, fits_segment, all);
+}
+
+enum err txn_checksums_read_orphans(struct env *env, const char *dir,
+				    const struct plog_names *names, struct txn_checksums *all)
+{
+	return read_matching(env, dir, names, lacks_segment, all);
 }

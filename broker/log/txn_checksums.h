@@ -38,3 +38,6 @@ must_check enum err txn_checksums_write(struct env *, const char *dir,
  * the markers behind that are replayed anyway. */
 must_check enum err txn_checksums_read(struct env *, const char *dir, const struct plog_names *,
 				       struct txn_checksums *);
+/* Those of segments behind the first one that no longer exist: merged, or lost. */
+must_check enum err txn_checksums_read_orphans(struct env *, const char *dir,
+					       const struct plog_names *, struct txn_checksums *);

@@ -133,6 +133,12 @@ static enum err load(struct open_job *j, struct plog_names *names)
 		return e;
 	if ((e = aborts_load(env, j->p, j->path, names, j->snapshot, &j->aborts)))
 		return e;
+	/* A repair would fetch the segment's markers, but not their rows, and readers would get
+	 * aborted records.  A scan ends the log at the gap, and the rest is replicated again. */
+	if (j->has_other_replicas && j->aborts.lost_segment < j->options.recovery_point) {
+		j->options.clean = false;
+		j->options.recovery_point = j->aborts.lost_segment;
+	}
 	j->next = j->snapshot;
 	/* What was not known to be flushed is scanned anyway, so epochs are learnt from there, too:
 	 * the file may lack the last ones. */

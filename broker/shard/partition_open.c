@@ -85,6 +85,7 @@ static void open_log(struct partition *p, const struct image_topic *t)
 	partition_resolve_conf(p, t);
 	j = open_job_new(p, found);
 	j->is_staged = staged_dir >= 0;
+	j->has_other_replicas = image_partition(t, number)->replicas.n > 1;
 	j->options.leader_epoch = image_partition(t, number)->leader_epoch;
 	p->n_jobs++;
 	open_tick(j);

@@ -41,6 +41,7 @@ struct open_job {
 	int64_t image_offset;   /* of the metadata that assigned the replica */
 	bool has_begun;         /* the job has used its log directory */
 	bool was_tried;         /* the directory may have been made then */
+	bool has_other_replicas;
 	bool is_staged;         /* its records come from the trash (trash_stage.h) */
 	int64_t staged_start, staged_high_watermark;
 	struct timer again;

@@ -113,6 +113,19 @@ static void keep_verified(const struct aborted *a, const char *dir, struct loade
 	all->n = n;
 }
 
+static enum err find_lost_segment(struct env *env, const struct aborted *a, const char *dir,
+				  const struct plog_names *names, int64_t *base)
+{
+	struct txn_checksums orphans;
+	enum err e = txn_checksums_read_orphans(env, dir, names, &orphans);
+
+	for (int32_t i = 0; i < orphans.n; i++)
+		if (!txn_checksum_matches(&orphans.v[i], a->v, a->n))
+			*base = i64_min(*base, orphans.v[i].base);
+	mem_free(orphans.v);
+	return e;
+}
+
 /* Behind the snapshot the markers are replayed. */
 enum err aborts_load(struct env *env, struct partition *p, const char *dir,
 		     const struct plog_names *names, int64_t upto, struct loaded_aborts *loaded)
@@ -123,6 +136,7 @@ enum err aborts_load(struct env *env, struct partition *p, const char *dir,
 
 	*loaded = (struct loaded_aborts){ .upto = upto,
 					  .last_marker = -1,
+					  .lost_segment = INT64_MAX,
 					  .is_damaged = e == ERR_CORRUPT };
 	aborted_cut(&p->aborted, 0); /* an earlier attempt may have left some */
 	for (int32_t i = 0; i < n && v[i].last_offset < upto; i++)
@@ -135,7 +149,7 @@ enum err aborts_load(struct env *env, struct partition *p, const char *dir,
 	if ((e && e != ERR_CORRUPT) || (e = txn_checksums_read(env, dir, names, &loaded->verified)))
 		return e;
 	keep_verified(&p->aborted, dir, loaded);
-	return ERR_OK;
+	return find_lost_segment(env, &p->aborted, dir, names, &loaded->lost_segment);
 }
 
 static void add_range(struct aborted *to, const struct aborted *a, int64_t from, int64_t end)

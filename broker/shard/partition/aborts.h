@@ -30,6 +30,7 @@ int64_t aborts_told_to(const struct partition *);
 struct loaded_aborts {
 	int64_t upto;        /* the snapshot's offset */
 	int64_t last_marker; /* the highest of all rows in the files, or -1 */
+	int64_t lost_segment; /* the first that may be gone with its rows, or INT64_MAX */
 	bool is_damaged;     /* aborts_restore must follow */
 	struct txn_checksums verified; /* the caller frees it, also after an error */
 };
