@@ -213,6 +213,15 @@ bool str_has_prefix(struct str s, struct str prefix)
 	return s.n >= prefix.n && (prefix.n == 0 || memcmp(s.at, prefix.at, prefix.n) == 0);
 }
 
+bool str_resembles(struct str a, struct str b)
+{
+	size_t n_wrong = 0;
+
+	for (size_t i = 0; a.n == b.n && i < a.n; i++)
+		n_wrong += a.at[i] != b.at[i];
+	return a.n == b.n && n_wrong <= 1;
+}
+
 bool str_has_suffix(struct str s, struct str suffix)
 {
 	return s.n >= suffix.n &&

@@ -27,6 +27,8 @@ must_check enum err parse_f64(struct str, double *);
 bool str_is_utf8(struct str);
 bool str_has_prefix(struct str, struct str prefix);
 bool str_has_suffix(struct str, struct str suffix);
+/* Equally long, and different in at most one byte: what a damaged copy of a random id is. */
+bool str_resembles(struct str, struct str);
 bool str_contains(struct str, struct str part);        /* an empty or null part: true */
 bool str_skip_prefix(struct str *, struct str prefix); /* false: absent, and nothing changes */
 struct str str_trim(struct str);

@@ -15,6 +15,7 @@
  * unfenced, so that no state between two records has a fenced leader. */
 #include <stdio.h>
 
+#include "common/base/text.h"
 #include "common/base/uuid_pb.h"
 #include "common/meta/mirrors.h"
 #include "common/meta/remote_log.h"
@@ -144,10 +145,14 @@ static bool check_registration(struct ctl_result *r, const struct ctl_cmd *cmd)
 
 	if (m->cluster_id[0] != 0 && !str_eq(str_of(m->cluster_id), cluster)) {
 		refuse(r, KERR_INCONSISTENT_CLUSTER_ID,
-		       "broker %d belongs to cluster %s, this is cluster %.*s; check its "
-		       "controller.quorum.bootstrap.servers and log.dirs. If that cluster's "
-		       "controllers lost their disks: weir quorum recover --from-brokers",
-		       m->id, m->cluster_id, (int)cluster.n, cluster.at);
+		       "broker %d belongs to cluster %s, this is cluster %.*s; %s", m->id,
+		       m->cluster_id, (int)cluster.n, cluster.at,
+		       str_resembles(str_of(m->cluster_id), cluster)
+			       ? "one character differs: correct cluster.id in the meta.properties "
+				 "of the node that disagrees with the others"
+			       : "check its controller.quorum.bootstrap.servers and log.dirs. If "
+				 "that cluster's controllers lost their disks: weir quorum recover "
+				 "--from-brokers");
 		return false;
 	}
 	if (m->id < 0) {

@@ -23,12 +23,21 @@ static bool has_file(struct env *env, const char *dir, const char *name)
 	return !uuid_is_zero(file_id(env, path));
 }
 
-/* A first start there would give an empty cluster the id of an existing one. */
+/* A first start there would give an empty cluster the id of an existing one, or existing metadata
+ * new ids. */
 static enum err refuse_foreign_dir(struct env *env, const char *dir, char *why, size_t cap)
 {
-	if (has_file(env, dir, "quorum-state"))
+	bool has_state = has_file(env, dir, "quorum-state");
+
+	if (has_state && has_file(env, dir, "meta.properties"))
 		return ERR_OK;
-	if (has_file(env, dir, "__cluster_metadata-0/quorum-state"))
+	if (has_state)
+		(void)snprintf(why, cap,
+			       "%s/meta.properties is missing: restore the file, or set the "
+			       "directory aside and start on an empty one, as a new member; for an "
+			       "only controller, then run weir quorum recover --from-brokers",
+			       dir);
+	else if (has_file(env, dir, "__cluster_metadata-0/quorum-state"))
 		(void)snprintf(why, cap,
 			       "%s has Apache Kafka's metadata: migrate it with weir storage adopt "
 			       "--into, or use an empty directory",

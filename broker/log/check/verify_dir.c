@@ -10,6 +10,7 @@
 #include "broker/log/format/clean_marker.h"
 #include "broker/log/format/logdir.h"
 #include "broker/log/format/meta_properties.h"
+#include "broker/log/format/position_file.h"
 #include "broker/log/journal/journal.h"
 #include "common/base/map.h"
 
@@ -199,6 +200,7 @@ static void check_checkpoints(struct whole *w)
 					     CHECKPOINT_LOG_START, CHECKPOINT_COMPACTED,
 					     CHECKPOINT_TOMBSTONES };
 	struct env *env = w->v->env;
+	struct position_file position;
 	struct meta_properties meta;
 	enum err e;
 
@@ -218,6 +220,9 @@ static void check_checkpoints(struct whole *w)
 	if (e != ERR_OK && e != ERR_NOT_FOUND)
 		tell(w, "meta.properties",
 		     verify_text(e, "it does not identify the node and the cluster"));
+	e = position_file_read(env, w->dir, &position);
+	if (e != ERR_OK && e != ERR_NOT_FOUND)
+		tell(w, POSITION_FILE, verify_text(e, "it fails its checksum"));
 }
 
 /* ---- names ----------------------------------------------------------------------------------- */

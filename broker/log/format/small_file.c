@@ -145,14 +145,9 @@ bool small_file_line(struct str *rest, struct str *line)
 bool small_file_resembles_id(struct str text, struct uuid id)
 {
 	char wanted[UUID_TEXT];
-	int n_wrong = 0;
 
-	if (text.n != UUID_TEXT - 1)
-		return false;
 	uuid_text(id, wanted);
-	for (size_t i = 0; i < text.n; i++)
-		n_wrong += text.at[i] != wanted[i];
-	return n_wrong <= 1;
+	return str_resembles(text, str_of(wanted));
 }
 
 /* No parser for one field: the writer is this program, or Kafka. */

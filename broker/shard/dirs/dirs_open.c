@@ -234,13 +234,18 @@ static enum err read_identity(struct env *env, const struct broker_conf *c, stru
 		return ERR_OK;
 	}
 	if (e) {
-		snprintf(why, cap, "log.dirs: %s/meta.properties cannot be read: %s", dir->path,
-			 err_text(e));
+		snprintf(why, cap, "log.dirs: %s/meta.properties cannot be read: %s%s", dir->path,
+			 err_text(e),
+			 e == ERR_CORRUPT ? "; if this is the broker's own directory, remove the "
+					    "file, and it is written again"
+					  : "");
 		return e;
 	}
 	if (m.node_id != c->node_id) {
-		snprintf(why, cap, "log.dirs: %s belongs to node %d, not to node.id=%d", dir->path,
-			 m.node_id, c->node_id);
+		snprintf(why, cap,
+			 "log.dirs: %s belongs to node %d, not to node.id=%d: correct node.id, "
+			 "log.dirs or the directory's meta.properties",
+			 dir->path, m.node_id, c->node_id);
 		return ERR_INVALID;
 	}
 	if (d->cluster_id[0] && m.cluster_id[0] && strcmp(d->cluster_id, m.cluster_id) != 0) {

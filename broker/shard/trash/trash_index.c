@@ -93,6 +93,18 @@ static enum err adopt_manifest(struct trash_row *row)
 	return row->entry ? ERR_OK : ERR_NOT_FOUND;
 }
 
+static void report_damaged_manifest(struct env *env, const char *dir)
+{
+	char path[SMALL_PATH_MAX + sizeof(LOGDIR_MANIFEST)];
+
+	snprintf(path, sizeof(path), "%s/" LOGDIR_MANIFEST, dir);
+	if (!uuid_is_zero(file_id(env, path)))
+		log_warn("trash",
+			 LOGDIR_MANIFEST " is damaged, and its entry is deleted: only another "
+					 "replica or a backup can restore these records",
+			 F_Z("dir", dir));
+}
+
 /* ERR_NOT_FOUND: it is no entry, or not yet. */
 static enum err read_row(struct trash_index *x, struct trash_row *row, enum trash_scan how)
 {
@@ -104,6 +116,8 @@ static enum err read_row(struct trash_index *x, struct trash_row *row, enum tras
 		return ERR_OK;
 	snprintf(path, sizeof(path), "%s/%s", x->root, row->name);
 	e = trash_manifest_read(x->env, path, &row->entry);
+	if (e == ERR_NOT_FOUND && how == TRASH_SCAN_START)
+		report_damaged_manifest(x->env, path);
 	if (!e && strcmp(row->entry->directory, row->name) != 0)
 		e = adopt_manifest(row);
 	if (e == ERR_NOT_FOUND && is_stray)

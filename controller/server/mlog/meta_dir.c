@@ -74,8 +74,8 @@ enum err meta_dir_open(struct env *env, const char *dir, int32_t node_id, struct
 			       path);
 	else if (owner != node_id)
 		(void)snprintf(why, cap,
-			       "%s belongs to node %d, but node.id is %d: correct node.id or the "
-			       "directory",
+			       "%s belongs to node %d, but node.id is %d: correct node.id, the "
+			       "directory or its meta.properties",
 			       dir, owner, node_id);
 	else if (cluster_id.n > 0 && !str_eq(cluster_id, have))
 		(void)snprintf(why, cap,

@@ -29,6 +29,7 @@ static void on_tick(void *arg);
 static void on_announce(struct nudge *);
 static void announce(struct quorum *);
 static bool load_state(struct quorum *);
+static enum err check_directory_id(const struct quorum *, char *why, size_t cap);
 static void carry_out(struct quorum *, struct raft_event *, const Weir__RaftMessage *,
 		      int64_t led_end);
 static int64_t led_end(const struct quorum *);
@@ -77,6 +78,10 @@ enum err quorum_new(struct env *env, const struct quorum_options *o, const struc
 		quorum_free(q);
 		return ERR_CORRUPT;
 	}
+	if ((e = check_directory_id(q, why, cap)) != ERR_OK) {
+		quorum_free(q);
+		return e;
+	}
 	*out = q;
 	return ERR_OK;
 }
@@ -113,6 +118,24 @@ static bool load_state(struct quorum *q)
 		(void)quorum_address(q, q->base.v[i].who.id, &q->base.v[i].addr);
 	q->phase = QUORUM_RUNNING;
 	return true;
+}
+
+/* With a damaged id this voter would be an observer, and an only one would wait for ever. */
+static enum err check_directory_id(const struct quorum *q, char *why, size_t cap)
+{
+	char found[UUID_TEXT], wanted[UUID_TEXT];
+
+	uuid_text(q->o->directory, found);
+	for (int32_t i = 0; i < q->base.n; i++) {
+		uuid_text(q->base.v[i].who.directory, wanted);
+		if (q->base.v[i].who.id != q->o->id || strcmp(found, wanted) == 0 ||
+		    !str_resembles(str_of(found), str_of(wanted)))
+			continue;
+		(void)snprintf(why, cap, "%s/meta.properties is damaged: set directory.id=%s in it",
+			       q->o->dir, wanted);
+		return ERR_CORRUPT;
+	}
+	return ERR_OK;
 }
 
 void quorum_start(struct quorum *q)
