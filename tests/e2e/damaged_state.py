@@ -10,7 +10,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok, values
 from lib.cluster import WEIR, Cluster, expect, expect_eq, is_alive, main, test, wait_for
-from lib.tier import Tiered, write_records
+from lib.tier import Tiered, read_records, write_records
 
 from damaged_reads import EPOCH, flip, lead_with, start
 
@@ -144,6 +144,117 @@ def a_changed_leader_epoch_is_repaired_before_the_upload():
         c.weir("configs", "set", "topics/t", "remote.storage.enable=true")
         c.wait_uploaded("t", 10)
         expect(intact.startswith(Path(c.list_objects(".log")[0]).read_bytes()), "the store has the damage")
+
+
+def write_segments(c, topic):
+    c.create(topic, [[1, 2, 3]], internal_segment_bytes=4096, min_insync_replicas=2)
+    return send_values(producer(c), b"x" * 900, 12, topic)
+
+
+@test
+def a_vanished_first_segment_is_repaired_and_moves_no_log_start():
+    with Cluster() as c:
+        sent = write_segments(c, "t")
+        write_segments(c, "deleted")
+        stop(c, 3, 2, 1)
+        start(c)
+        c.wait_isr("deleted", [1, 2, 3])
+        c.weir("topics", "delete", "deleted", "--yes")
+        path = Path(c.log_dir(1, "t"), f"{0:020}.log")
+        entry = wait_for(lambda: list(path.parent.parent.glob("deleted-0.*/trash-manifest")), 30, "the trash")[0].parent
+        stop(c, 3, 2, 1)
+        path.unlink()
+        (entry / path.name).unlink()
+        found = subprocess.run([WEIR, "log", "verify", path.parent], capture_output=True, text=True, timeout=60).stdout
+        start_alone(c, 1)
+        start(c)
+        c.weir("topics", "undelete", "deleted")
+        for topic in "t", "deleted":
+            for broker in 1, 2:
+                lead_with(c, topic, broker)
+                expect_eq(len(values(c, topic)), len(sent), f"the records of {topic} on broker {broker}")
+        expect(path.name in found, "weir log verify found nothing")
+
+
+@test
+def a_vanished_segment_turns_no_aborted_record_into_a_committed_one():
+    with Cluster(conf={"transaction.state.log.num.partitions": 1, "offsets.topic.num.partitions": 1}) as c:
+        c.create("t", [[1, 2, 3]], internal_segment_bytes=4096, min_insync_replicas=2)
+        p = producer(c, transactional_id="a")
+        p.init_transactions()
+        for i in range(12):
+            p.begin_transaction()
+            send_ok(p, "t", b"x" * 900)
+            (p.commit_transaction if i % 2 else p.abort_transaction)()
+        wait_for(lambda: len(read_records(c, "t")) == 6, 30, "the last commit")
+        committed = [offset for offset, _ in read_records(c, "t")]
+        stop(c, 3, 2, 1)
+        segment = sorted(Path(c.log_dir(1, "t")).glob("*.log"))[1]
+        for path in segment.parent.glob(segment.stem + ".*"):
+            path.unlink()
+        start_alone(c, 1)
+        start(c)
+        lead_with(c, "t", 1)
+        expect_eq([offset for offset, _ in read_records(c, "t")], committed, "the committed offsets")
+
+
+def find_controller_file(c, controller, name):
+    return next(Path(c.nodes[controller]["dir"]).rglob(name))
+
+
+def expect_refusal(c, node, words):
+    c.weir("local", "restart", str(node), check=False)
+    c.refresh()
+    wait_for(lambda: words in c.log_text(node), 10, f"node {node} to say {words!r}")
+
+
+@test
+def a_controller_with_a_shortened_log_starts_only_after_a_recovery():
+    with Cluster(1) as c:
+        c.create("t", rf=1)
+        sent = send_values(producer(c), b"x", 3)
+        c.kill(101)
+        path = find_controller_file(c, 101, f"{0:020}.log")
+        os.truncate(path, path.stat().st_size - 1)
+        expect_refusal(c, 101, f"{path.name} is damaged")
+        c.weir("quorum", "recover", str(path.parent), "--from-brokers", "--yes")
+        c.restart(101)
+        c.create("later", rf=1)
+        expect_eq(values(c, "t"), sent, "the records")
+
+
+@test
+def damaged_ids_are_traced_to_meta_properties():
+    with Cluster(1) as c:
+        c.kill(101)
+        path = find_controller_file(c, 101, "meta.properties")
+        intact = path.read_text()
+        path.unlink()
+        expect_refusal(c, 101, "meta.properties is missing")
+        path.write_text(intact)
+        change_id(path, b"directory.id=")
+        expect_refusal(c, 101, "meta.properties is damaged: set " + intact.splitlines()[-1])
+        path.write_text(intact)
+        change_id(path, b"cluster.id=")
+        c.restart(101)
+        wait_for(lambda: "correct cluster.id in the meta.properties" in c.log_text(1), 30, "the broker's advice")
+
+
+@test
+def a_damaged_trash_manifest_or_metadata_position_is_reported():
+    with Cluster(1) as c:
+        c.create("t", rf=1)
+        send_values(producer(c), b"x", 1)
+        root = Path(c.log_dir(1, "t")).parent
+        c.weir("topics", "delete", "t", "--yes")
+        manifest = wait_for(lambda: list(root.glob("t-0.*-delete/trash-manifest")), 30, "the trash")[0]
+        stop(c, 1)
+        for path in manifest, root / ".weir_metadata_position":
+            os.truncate(path, 9)
+        found = subprocess.run([WEIR, "log", "verify", root], capture_output=True, text=True, timeout=60).stdout
+        c.restart(1)
+        wait_for(lambda: "trash-manifest is damaged" in c.log_text(1), 10, "a warning")
+        expect(".weir_metadata_position" in found, "weir log verify found nothing")
 
 
 if __name__ == "__main__":
