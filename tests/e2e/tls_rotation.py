@@ -237,6 +237,11 @@ def a_restart_never_falls_back_to_stores_that_admit_more() -> None:
             done = run_broker(c)
             expect(done.returncode == 1 and words in done.stderr and "delete .weir_tls_overrides" in done.stderr, done.stderr)
             path.write_bytes(good)
+        for damaged in good.replace(b"crl.location", b"crl.locatiom"), good[:good.index(b"\nlistener") + 1]:
+            saved.write_bytes(damaged)
+            done = run_broker(c)
+            expect(done.returncode == 1 and "are corrupt" in done.stderr, done.stderr)
+        saved.write_bytes(good)
 
         # The file's key store stands in for one that is damaged, or whose password is lost; the list stays in force.
         p12.write_text("garbage\n")

@@ -1,7 +1,7 @@
 /* tls_overrides.c - see tls_overrides.h.
  *
- * The saved file has lines of NAME=BASE64: first the key, then the configs as the metadata has
- * them. */
+ * The saved file has lines of NAME=BASE64: a checksum of the rest, the key, then the configs as the
+ * metadata has them. */
 #include "broker/shard/tls/tls_overrides.h"
 
 #include <stdio.h>
@@ -9,6 +9,7 @@
 #include "broker/log/format/small_file.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/base/shard.h"
+#include "common/base/crc32c.h"
 #include "common/base/log.h"
 #include "common/base/conf/placeholder.h"
 #include "common/crypto/cipher.h"
@@ -16,6 +17,7 @@
 #include "common/env/address.h"
 #include "common/meta/config/tls_options.h"
 
+#define CHECKSUM_PREFIX "checksum="
 #define FILE_NAME ".weir_tls_overrides"
 #define FILE_MAX ((size_t)8 << 20)
 #define CONTEXTS (BROKER_LISTENERS_MAX + 1)
@@ -205,6 +207,23 @@ static void keep_applied(struct tls_overrides *o)
 	arena_fini(&old);
 }
 
+static struct str format_checksum(struct tls_overrides *o, struct str text)
+{
+	/* Eight hex digits are valid base64, so older releases skip the line. */
+	return arena_printf(&o->scratch, CHECKSUM_PREFIX "%08x", crc32c(0, text.at, text.n));
+}
+
+/* Without a line such as crl.location the rest still parses, and admits more clients.  The checksum
+ * is the first line, so that a truncation does not remove it; older releases wrote none. */
+static bool is_intact(struct tls_overrides *o, struct str text)
+{
+	struct str first;
+
+	if (!str_has_prefix(text, STR(CHECKSUM_PREFIX)))
+		return true;
+	return str_cut(&text, '\n', &first) && str_eq(first, format_checksum(o, text));
+}
+
 static bool parse_file(struct tls_overrides *o, struct str text)
 {
 	struct values all[CONTEXTS] = { 0 };
@@ -238,7 +257,8 @@ static void read_file(struct tls_overrides *o)
 		if (c->dir[i].n + sizeof(FILE_NAME) >= SMALL_PATH_MAX ||
 		    small_file_read(o->env, dir, FILE_NAME, FILE_MAX, &text, &n))
 			continue;
-		o->has_key = o->is_key_saved = parse_file(o, (struct str){ text, n });
+		o->has_key = o->is_key_saved = is_intact(o, (struct str){ text, n }) &&
+					       parse_file(o, (struct str){ text, n });
 		o->needs_saving = o->is_key_saved; /* a directory may be new */
 		o->has_corrupt_file |= !o->is_key_saved;
 		if (!o->is_key_saved)
@@ -267,7 +287,7 @@ static struct str format_file(struct tls_overrides *o)
 					    tls_option_name((enum tls_option)k), (int)value.n,
 					    value.at);
 		}
-	return text;
+	return arena_printf(&o->scratch, "%s\n%s", format_checksum(o, text).at, text.at);
 }
 
 static void save_file(struct tls_overrides *o)
