@@ -110,6 +110,24 @@ static bool is_in_missing_dir(const struct partition *p, const struct image_part
 	return !dir->is_new && (!dir->was_clean || found->is_checkpointed);
 }
 
+static void report_damaged_dir_id(const struct partition *p, const struct image_partition *ip)
+{
+	const struct dirs_row *found = found_for(p);
+	const struct dir *dir = found ? &p->shard->broker->dirs->v[found->dir] : NULL;
+	struct uuid assigned = replica_dirs_get(ip, p->replica.self);
+	char have[UUID_TEXT], wanted[UUID_TEXT];
+
+	if (!dir || uuid_eq(dir->id, assigned))
+		return;
+	uuid_text(dir->id, have);
+	uuid_text(assigned, wanted);
+	if (str_resembles(str_of(have), str_of(wanted)))
+		log_error("partition",
+			  "meta.properties is damaged: if partitions stay offline, set this "
+			  "directory.id in it and restart the broker",
+			  F_Z("path", dir->path), F_Z("directory_id", wanted));
+}
+
 void partition_open_start(struct shard *s, const struct image_topic *t, int32_t number)
 {
 	struct partition *p = partition_new(s, t, number);
@@ -124,6 +142,7 @@ void partition_open_start(struct shard *s, const struct image_topic *t, int32_t 
 		 "the replica's log directory is gone, so records may be missing: it is offline "
 		 "until the directory is back or the partition has a leader",
 		 F_Z("partition", p->dir_name));
+	report_damaged_dir_id(p, ip);
 	p->state = PARTITION_OFFLINE;
 	p->is_missing = true;
 	if (s->broker->dirs->has_unusable)

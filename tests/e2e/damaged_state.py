@@ -226,6 +226,17 @@ def a_controller_with_a_shortened_log_starts_only_after_a_recovery():
 @test
 def damaged_ids_are_traced_to_meta_properties():
     with Cluster(1) as c:
+        c.create("t", rf=1)
+        sent = send_values(producer(c), b"x", 1)
+        stop(c, 1)
+        path = Path(c.log_dir(1, "t")).with_name("meta.properties")
+        intact = path.read_text()
+        change_id(path, b"directory.id=")
+        expect_refusal(c, 1, "directory_id=" + intact.split("directory.id=")[1].strip())
+        stop(c, 1)
+        path.write_text(intact)
+        c.restart(1)
+        expect_eq(values(c, "t"), sent, "the records")
         c.kill(101)
         path = find_controller_file(c, 101, "meta.properties")
         intact = path.read_text()

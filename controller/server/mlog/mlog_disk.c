@@ -196,10 +196,11 @@ static enum err read_logs(struct recovery *r, const struct listing *files)
 	while (first + 1 < files->n_logs && files->logs[first + 1] <= r->found->end)
 		first++;
 	if (files->n_logs > 0 && files->logs[first] > r->found->end) {
-		text_printf(
-			&r->why,
-			"%s: records %lld to %lld are missing: there is no file that holds them",
-			r->dir, (long long)r->found->end, (long long)files->logs[first] - 1);
+		text_printf(&r->why,
+			    "%s: records %lld to %lld are missing: there is no file that holds "
+			    "them. Restore the .snapshot or .log file, or set this directory aside "
+			    "and start a controller that still has the metadata",
+			    r->dir, (long long)r->found->end, (long long)files->logs[first] - 1);
 		return ERR_CORRUPT;
 	}
 	for (int i = first; i < files->n_logs && e == ERR_OK && !r->is_replaced; i++)
