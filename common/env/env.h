@@ -120,6 +120,11 @@ struct disk_activity {
 	int64_t bytes, n_syncs; /* totals: written or loaded; completed */
 };
 
+struct file_times {      /* since 1970 */
+	int64_t born_ns; /* 0: not kept, so a later file may get the same file_id */
+	int64_t modified_ns;
+};
+
 /* Every call may block; each reports ERR_IO or ERR_NOSPACE after logging path and errno; those
  * without a struct file also ERR_NOFILES, which is nobody's device failing.  Writes
  * are whole or failed: a short write is retried inside, and after a failure the caller must
@@ -175,6 +180,8 @@ struct files_ops {
 	void (*boot_id)(struct env *, struct uuid *);
 	/* Which file it is and since when: a copy of it is another one.  NULL, or zero: unknown. */
 	void (*file_id)(struct env *, const char *path, struct uuid *);
+	/* Both 0, or this is NULL: unknown. */
+	struct file_times (*file_times)(struct env *, const char *path);
 	/* May every user of the machine read it?  For files with a secret.  NULL: no. */
 	bool (*is_open_to_all)(struct env *, const char *path);
 	/* Overwrites the file's first byte and syncs it.  Logs nothing, and a full disk is no

@@ -692,6 +692,24 @@ static void posix_file_id(struct env *env, const char *path, struct uuid *out)
 	memcpy(out->b, parts, sizeof(parts));
 }
 
+static int64_t convert_to_ns(struct statx_timestamp t)
+{
+	return (int64_t)((uint64_t)t.tv_sec * 1000000000u + t.tv_nsec);
+}
+
+static struct file_times posix_file_times(struct env *env, const char *path)
+{
+	struct statx st;
+
+	(void)env;
+	if (statx(AT_FDCWD, path, 0, STATX_MTIME | STATX_BTIME, &st))
+		return (struct file_times){ 0 };
+	return (struct file_times){
+		.born_ns = st.stx_mask & STATX_BTIME ? convert_to_ns(st.stx_btime) : 0,
+		.modified_ns = st.stx_mask & STATX_MTIME ? convert_to_ns(st.stx_mtime) : 0,
+	};
+}
+
 static bool posix_is_open_to_all(struct env *env, const char *path)
 {
 	struct stat st;
@@ -758,5 +776,6 @@ const struct files_ops files_posix = {
 	.is_warm = posix_is_warm,
 	.boot_id = posix_boot_id,
 	.file_id = posix_file_id,
+	.file_times = posix_file_times,
 	.is_open_to_all = posix_is_open_to_all,
 };

@@ -2,6 +2,7 @@
 """damaged_state.py - damage that leaves a replica's small files readable, or that no batch's CRC covers,
 changes no record and does not spread to other replicas or to the object store."""
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -10,6 +11,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok, values
 from lib.cluster import WEIR, Cluster, expect, expect_eq, is_alive, main, test, wait_for
+from lib.disk import with_small_disk
 from lib.tier import Tiered, read_records, write_records
 
 from damaged_reads import EPOCH, flip, lead_with, start
@@ -40,6 +42,10 @@ def change_id(path, prefix=b""):
     path.write_bytes(text[:at] + (b"C" if text[at:at + 1] == b"A" else b"A") + text[at + 1:])
 
 
+def verify(directory):
+    return subprocess.run([WEIR, "log", "verify", directory], capture_output=True, text=True, timeout=60)
+
+
 def send_values(p, name, n, topic="t"):
     sent = [b"%s %d" % (name, i) for i in range(n)]
     for value in sent:
@@ -56,13 +62,68 @@ def a_changed_log_start_neither_deletes_records_nor_undoes_a_trim():
         stop(c, 3, 2, 1)
         path = Path(c.log_dir(1, "t")).with_name("log-start-offset-checkpoint")
         overwrite(path, b"t 0 2", b"t 0 6")
-        found = subprocess.run([WEIR, "log", "verify", path.parent], capture_output=True, text=True, timeout=60).stdout
+        found = verify(path.parent).stdout
         start_alone(c, 1)
         start(c)
         for broker in 1, 2:
             lead_with(c, "t", broker)
             expect_eq(values(c, "t"), sent[2:], f"the records of broker {broker}")
         expect(path.name in found and path.name in c.log_text(1), "the damage was not reported")
+
+
+@test
+def a_checksum_follows_its_file_into_a_copy():
+    with Cluster(1) as c:
+        c.create("t", rf=1)
+        sent = send_values(producer(c), b"x", 9)
+        c.weir("topics", "trim", "t", "--before", "2", "--yes")
+        stop(c, 1)
+        path = Path(c.log_dir(1, "t")).with_name("log-start-offset-checkpoint")
+        data, was = path.parent, path.stat()
+        overwrite(path, b"t 0 2", b"t 0 6")
+        os.utime(path, ns=(was.st_atime_ns, was.st_mtime_ns))    # a disk changes no time
+        for command in "cp -a old/. data", "tar -C old -c . | tar -C data -x":
+            old = data.rename(data.with_name("old"))
+            data.mkdir()
+            subprocess.run(command, shell=True, cwd=data.parent, check=True)
+            shutil.rmtree(old)
+            expect(path.name in verify(data).stdout, f"{command}: the damage was not reported")
+        c.restart(1)
+        expect_eq(values(c, "t")[-7:], sent[2:], "the records")
+
+
+@test
+def a_backup_without_checksums_is_not_taken_for_damage():
+    with Cluster(1) as c:
+        c.create("t", rf=1)
+        send_values(producer(c), b"x", 1)
+        stop(c, 1)
+        data, backup = Path(c.log_dir(1, "t")).parent, Path(c.dir, "backup")
+        shutil.copytree(data, backup, ignore=shutil.ignore_patterns("*.crc"))    # as an older release has it
+        c.restart(1)
+        send_values(producer(c), b"y", 1)
+        stop(c, 1)
+        subprocess.run(["cp", "-a", f"{backup}/.", data], check=True)
+        expect("checksum" not in verify(data).stdout, verify(data).stdout)
+        c.restart(1)
+        expect_eq(values(c, "t"), [b"x 0"], "the records")
+        expect("is damaged" not in c.log_text(1), "the broker reported damage")
+
+
+@test
+def a_reused_inode_number_is_not_taken_for_damage():
+    def story(c, disk):
+        c.create("t", rf=1)
+        send_values(producer(c), b"x", 1)
+        stop(c, 1)
+        path = Path(disk.path, "replication-offset-checkpoint")
+        was = path.stat()
+        # What an older release leaves when its new file gets the number of an earlier one.
+        overwrite(path, b"t 0 1", b"t 0 0")
+        os.utime(path, (was.st_atime + 5, was.st_mtime + 5))
+        expect_eq(verify(disk.path).returncode, 0, verify(disk.path).stdout)
+
+    with_small_disk(1, 48, story, "ext4 without birth times", brokers=1, conf={"log.dir.free.bytes.min": 4 << 20})
 
 
 @test

@@ -6,7 +6,8 @@
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
 
-enum { CONTENT_CRC_AT = 16, OWN_CRC_AT = 20, RECORD_BYTES = 24 };
+#define NS_PER_SECOND 1000000000
+enum { MODIFIED_AT = 16, CONTENT_CRC_AT = 24, OWN_CRC_AT = 28, RECORD_BYTES = 32 };
 
 static struct uuid identify_file(struct env *env, const char *dir, const char *name)
 {
@@ -35,13 +36,32 @@ enum err checked_file_write(struct env *env, const char *dir, const char *name, 
 	if (uuid_is_zero(id))
 		return ERR_OK;
 	memcpy(record, id.b, sizeof(id.b));
+	store_be64(record + MODIFIED_AT,
+		   (uint64_t)small_file_read_times(env, dir, name).modified_ns);
 	store_be32(record + CONTENT_CRC_AT, crc32c(0, at, n));
 	store_be32(record + OWN_CRC_AT, crc32c(0, record, OWN_CRC_AT));
 	e = small_file_put(env, dir, crc_name, record, sizeof(record));
 	return e == ERR_IO ? e : ERR_OK;
 }
 
-/* The id is compared last: it costs a system call, and matters only after a mismatch. */
+static bool describes_file(struct env *env, const char *dir, const char *name,
+			   const uint8_t *record)
+{
+	int64_t written_ns = (int64_t)load_be64(record + MODIFIED_AT);
+	struct file_times now = small_file_read_times(env, dir, name);
+	struct uuid id = identify_file(env, dir, name);
+	bool has_same_id = memcmp(record, id.b, sizeof(id.b)) == 0;
+
+	if (!now.modified_ns || !written_ns)
+		return has_same_id;
+	if (now.modified_ns == written_ns ||
+	    now.modified_ns == written_ns - written_ns % NS_PER_SECOND) /* tar keeps seconds */
+		return true;
+	/* An earlier time is that of a backup which was copied over the file. */
+	return has_same_id && now.born_ns && now.modified_ns > written_ns;
+}
+
+/* describes_file comes last: it costs system calls, and matters only after a mismatch. */
 static enum err check_content(struct env *env, const char *dir, const char *name, struct str text)
 {
 	char crc_name[SMALL_PATH_MAX], *bytes;
@@ -54,11 +74,9 @@ static enum err check_content(struct env *env, const char *dir, const char *name
 		return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
 	record = (const uint8_t *)bytes;
 	if (n == RECORD_BYTES && load_be32(record + OWN_CRC_AT) == crc32c(0, record, OWN_CRC_AT) &&
-	    load_be32(record + CONTENT_CRC_AT) != crc32c(0, text.at, text.n)) {
-		struct uuid id = identify_file(env, dir, name);
-
-		e = memcmp(record, id.b, sizeof(id.b)) == 0 ? ERR_CORRUPT : ERR_OK;
-	}
+	    load_be32(record + CONTENT_CRC_AT) != crc32c(0, text.at, text.n) &&
+	    describes_file(env, dir, name, record))
+		e = ERR_CORRUPT;
 	mem_free(bytes);
 	return e;
 }

@@ -1,10 +1,12 @@
 /* checked_file.h - a small file in one of Kafka's formats, with its checksum in <name>.crc:
  *
- *   0 16 the file's id (env.h)    16 4 crc32c of its content    20 4 crc32c of these 20 bytes
+ *   0 16 the file's id (env.h)    16 8 its modification time in ns    24 4 crc32c of its content
+ *   28 4 crc32c of these 28 bytes
  *
- * A changed digit still parses, and these formats have no room for a checksum.  Kafka and older
- * releases ignore <name>.crc and replace the file by a new one, which has another id.  Such a
- * file is read unchecked, like one whose .crc is missing or torn, so the .crc needs no sync.
+ * A changed digit still parses, and these formats have no room for a checksum.  It applies to a
+ * file with that time, which copies keep, and to the same file if that was later changed in place.
+ * Kafka and older releases ignore <name>.crc and replace the file by one with another id and time.
+ * Such a file is read unchecked, like one whose .crc is missing or torn, so the .crc needs no sync.
  * Both functions block. */
 #pragma once
 #include "broker/log/format/small_file.h"

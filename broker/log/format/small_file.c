@@ -116,6 +116,15 @@ bool small_file_has_content(struct env *env, const char *dir, const char *name, 
 	return is_equal;
 }
 
+struct file_times small_file_read_times(struct env *env, const char *dir, const char *name)
+{
+	char path[SMALL_PATH_MAX];
+
+	join(path, dir, name, "");
+	return env->files->file_times ? env->files->file_times(env, path)
+				      : (struct file_times){ 0 };
+}
+
 enum err small_file_remove(struct env *env, const char *dir, const char *name)
 {
 	char path[SMALL_PATH_MAX];

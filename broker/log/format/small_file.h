@@ -23,6 +23,7 @@ must_check enum err small_file_read(struct env *, const char *dir, const char *n
 /* False also if it cannot be read. */
 bool small_file_has_content(struct env *, const char *dir, const char *name, const void *at,
 			    size_t n);
+struct file_times small_file_read_times(struct env *, const char *dir, const char *name);
 must_check enum err small_file_remove(struct env *, const char *dir, const char *name);
 /* What stands behind a key of a small JSON object, without quotes; empty: nothing. */
 struct str small_file_value(struct str text, const char *quoted_key);

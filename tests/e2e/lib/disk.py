@@ -21,6 +21,8 @@ class Small:
             self.image = tempfile.NamedTemporaryFile(prefix="weir-e2e-", suffix=".img")
             self.image.truncate(mib << 20)
             mkfs = ["mkfs.btrfs", "-q"] if kind == "btrfs" else ["mkfs.ext4", "-q", "-m", "0"]
+            if kind == "ext4 without birth times":
+                mkfs += ["-I", "128"]
             require_tools(mkfs[0])
             subprocess.run([*mkfs, self.image.name], check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
             cmd = ["mount", "-o", "loop", self.image.name, path]

@@ -65,7 +65,7 @@ TEST(a_checksum_applies_only_to_the_file_that_it_was_written_for)
 {
 	struct fakefs fs;
 	const uint8_t *at;
-	uint8_t record[24];
+	uint8_t record[32];
 	int64_t n;
 
 	fakefs_init(&fs, 1);
