@@ -55,6 +55,22 @@ bool txn_checksum_matches(const struct txn_checksum *c, const struct aborted_txn
 	return compute_crc(c, v, n) == c->crc;
 }
 
+/* Both times are compared: a copy is born later too, but keeps its modification time. */
+bool txn_checksum_is_outdated(struct env *env, const char *dir, const struct txn_checksum *c)
+{
+	int64_t written_ns = small_file_read_times(env, dir, TXN_CHECKSUMS_FILE).modified_ns;
+	char name[SMALL_PATH_MAX];
+	struct file_times t;
+
+	snprintf(name, sizeof(name), "%020lld.txnindex", (long long)c->base);
+	t = small_file_read_times(env, dir, name);
+	if (!t.modified_ns) {
+		snprintf(name, sizeof(name), "%020lld.log", (long long)c->base);
+		t = small_file_read_times(env, dir, name);
+	}
+	return written_ns && t.born_ns > written_ns && t.modified_ns > written_ns;
+}
+
 /* By a rename, so that a kill leaves the old file or the new one. */
 static enum err replace_file(struct env *env, const char *dir, const uint8_t *at, size_t size)
 {
@@ -64,6 +80,17 @@ static enum err replace_file(struct env *env, const char *dir, const uint8_t *at
 	snprintf(from, sizeof(from), "%s/" NEW_FILE, dir);
 	snprintf(to, sizeof(to), "%s/" TXN_CHECKSUMS_FILE, dir);
 	return e ? e : env->files->rename(env, from, to);
+}
+
+/* After an index was replaced, the same content is written again for its newer time. */
+static bool is_file_current(struct env *env, const char *dir, const struct txn_checksums *all,
+			    const uint8_t *at, size_t size)
+{
+	bool is_current = small_file_has_content(env, dir, TXN_CHECKSUMS_FILE, at, size);
+
+	for (int32_t i = 0; is_current && i < all->n; i++)
+		is_current = !txn_checksum_is_outdated(env, dir, &all->v[i]);
+	return is_current;
 }
 
 enum err txn_checksums_write(struct env *env, const char *dir, const struct txn_checksums *all)
@@ -84,9 +111,7 @@ enum err txn_checksums_write(struct env *env, const char *dir, const struct txn_
 		store_be32(to + 24, all->v[i].crc);
 	}
 	store_be32(to, crc32c(0, at, size - CRC_BYTES));
-	e = small_file_has_content(env, dir, TXN_CHECKSUMS_FILE, at, size)
-		    ? ERR_OK
-		    : replace_file(env, dir, at, size);
+	e = is_file_current(env, dir, all, at, size) ? ERR_OK : replace_file(env, dir, at, size);
 	mem_free(at);
 	return e;
 }

@@ -30,6 +30,9 @@ struct txn_checksums {
 struct txn_checksums txn_checksums_compute(const struct plog *, const struct aborted_txn *v,
 					   int32_t n, int64_t upto);
 bool txn_checksum_matches(const struct txn_checksum *, const struct aborted_txn *v, int32_t n);
+/* Blocks.  Was the index, or the segment of a missing one, replaced since the checksums were
+ * written?  An older release does that, so a mismatch is then no sign of damage. */
+bool txn_checksum_is_outdated(struct env *, const char *dir, const struct txn_checksum *);
 
 /* Blocks.  Without entries the file is removed. */
 must_check enum err txn_checksums_write(struct env *, const char *dir,

@@ -131,6 +131,7 @@ static void check_txn_checksum(struct look *k, const struct txn_checksum *c)
 {
 	struct aborted_txn *txns = NULL;
 	char name[DIGITS + sizeof(".txnindex")], *at;
+	const char *fault = NULL;
 	int32_t n_txns;
 	size_t n;
 	enum err e;
@@ -138,10 +139,12 @@ static void check_txn_checksum(struct look *k, const struct txn_checksum *c)
 	snprintf(name, sizeof(name), "%020lld.txnindex", (long long)c->base);
 	e = small_file_read(k->v->env, k->log->dir, name, FILE_MAX, &at, &n);
 	if (e == ERR_NOT_FOUND)
-		tell(k, name, "it is missing, but its segment has aborted transactions");
+		fault = "it is missing, but its segment has aborted transactions";
 	else if (!e && !txn_index_decode((const uint8_t *)at, n, &txns, &n_txns) &&
 		 !txn_checksum_matches(c, txns, n_txns))
-		tell(k, name, "it does not match its checksum in " TXN_CHECKSUMS_FILE);
+		fault = "it does not match its checksum in " TXN_CHECKSUMS_FILE;
+	if (fault && !txn_checksum_is_outdated(k->v->env, k->log->dir, c))
+		tell(k, name, fault);
 	mem_free(txns);
 	mem_free(at);
 }

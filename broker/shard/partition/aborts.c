@@ -94,16 +94,22 @@ int64_t aborts_told_to(const struct partition *p)
 	return to;
 }
 
-static void keep_verified(const struct aborted *a, const char *dir, struct loaded_aborts *loaded)
+/* An outdated checksum verifies nothing either, so its index is rebuilt too. */
+static void keep_verified(struct env *env, const struct aborted *a, const char *dir,
+			  struct loaded_aborts *loaded)
 {
 	struct txn_checksums *all = &loaded->verified;
+	bool is_reported = loaded->is_damaged;
 	int32_t n = 0;
 
 	for (int32_t i = 0; i < all->n; i++) {
 		if (txn_checksum_matches(&all->v[i], a->v, a->n)) {
 			all->v[n++] = all->v[i];
-		} else if (!loaded->is_damaged) {
-			loaded->is_damaged = true;
+			continue;
+		}
+		loaded->is_damaged = true;
+		if (!is_reported && !txn_checksum_is_outdated(env, dir, &all->v[i])) {
+			is_reported = true;
 			log_warn("log",
 				 "an index of aborted transactions does not match its checksum: "
 				 "the broker rebuilds it from the log",
@@ -148,7 +154,7 @@ enum err aborts_load(struct env *env, struct partition *p, const char *dir,
 	p->had_txn_checksums = names->has_txn_checksums;
 	if ((e && e != ERR_CORRUPT) || (e = txn_checksums_read(env, dir, names, &loaded->verified)))
 		return e;
-	keep_verified(&p->aborted, dir, loaded);
+	keep_verified(env, &p->aborted, dir, loaded);
 	return find_lost_segment(env, &p->aborted, dir, names, &loaded->lost_segment);
 }
 
