@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import struct
+import subprocess
 import sys
 import time
 
@@ -16,6 +17,7 @@ from lib.clients import producer, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from lib.disk import with_small_disk
 from lib.history import equal_replicas
+from lib.msg import call
 from lib.share_consumer import ShareConsumer, configure_group
 from logdirs import two_dirs
 
@@ -63,7 +65,7 @@ def check_health(c):
 def purge(c, broker, topic):
     """The cluster's last check of all files would report the damage."""
     c.weir("topics", "delete", topic, "--purge", "--yes")
-    wait_for(lambda: not glob.glob(f"{c.dir}/broker-{broker}/data/{topic}-0*"), 20, "the damaged log to be deleted")
+    wait_for(lambda: not glob.glob(f"{c.dir}/broker-{broker}/*/{topic}-0*"), 20, "the damaged log to be deleted")
 
 
 @test
@@ -422,6 +424,48 @@ def a_restart_forgets_no_damage_and_a_stale_hint_is_dropped():
         for topic, records in wanted.items():
             expect(values(c, topic) == records, f"the records of {topic} differ")
         wait_for(lambda: not find_hints() and "data at risk: no" in check_health(c), 20, "the hints to be dropped")
+
+
+@test
+def a_move_between_log_directories_forgets_no_damage():
+    with Cluster(brokers=1) as c:
+        dirs = two_dirs(c)[1]
+        c.create("t", rf=1)
+        write(c, "t", 5000)
+        c.weir("local", "down")
+        flip(c.log_dir(1, "t"), 2, VALUE)
+        start(c)
+        read_until_named(c, "t", 2)
+        to = next(d for d in dirs if not os.path.exists(d + "/t-0"))
+        call(c, "AlterReplicaLogDirs", 2, dirs=[{"path": to, "topics": [{"name": "t", "partitions": [0]}]}])
+        wait_for(lambda: os.path.exists(to + "/t-0"), 30, "the move")
+        expect(os.path.exists(to + "/t-0/damaged-offsets"), "the copy lacks the damaged offsets")
+        c.weir("local", "down")
+        start(c)
+        wait_for(lambda: "t-0: no replica has offsets 2 to 2" in check_health(c), 20, "the damage to be confirmed without a read")
+        purge(c, 1, "t")
+
+
+@test
+def damage_in_a_segment_that_cannot_be_closed_is_named():
+    def story(c, disk):
+        def set_inodes(n):
+            subprocess.run(["mount", "-o", f"remount,nr_inodes={n}", disk.path], check=True)
+
+        c.create("t", rf=1)
+        write(c, "t", 5000)
+        c.weir("local", "down")
+        flip(c.log_dir(1, "t"), 2, VALUE)
+        start(c)
+        set_inodes(os.statvfs(disk.path).f_files - os.statvfs(disk.path).f_ffree)
+        with contextlib.closing(Consumer({"bootstrap.servers": c.bootstrap, "group.id": "g", "enable.auto.commit": False})) as consumer:
+            consumer.assign([TopicPartition("t", 0, 2)])
+            wait_for(lambda: "t-0: no space to repair offsets 2 to 2" in check_health(c), 20, "health to name the damage")
+        set_inodes(10000)
+        wait_for(lambda: "t-0: no replica has offsets 2 to 2" in check_health(c), 20, "a repair without a further read")
+        purge(c, 1, "t")
+
+    with_small_disk(1, 48, story, brokers=1, conf={"log.dir.free.bytes.min": 4 << 20, "offsets.topic.num.partitions": 1})
 
 
 @test

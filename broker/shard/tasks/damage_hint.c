@@ -10,7 +10,6 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
 
-#define TEXT_BYTES_MAX (SCRUB_PLACES_MAX * 2 * 21)
 #define RETRY_MS 10000
 
 struct damage_hint {
@@ -18,10 +17,10 @@ struct damage_hint {
 	struct partition *p;
 	bool is_saving;
 	bool is_counted; /* in the broker's n_damaged_at_start */
-	int dir;         /* a move to another log directory leaves the file behind */
+	int dir;         /* after a move the file may be older than `text` */
 	enum err err;    /* of the last save */
 	int64_t retry_ms;
-	char text[TEXT_BYTES_MAX]; /* of the last load or save; empty: no file */
+	char text[DAMAGE_HINT_BYTES_MAX]; /* of the last load or save; empty: no file */
 	char path[PARTITION_PATH_MAX];
 };
 
@@ -30,6 +29,7 @@ static struct damage_hint *get_hint(struct partition *p)
 	if (!p->scrubbed.hint) {
 		p->scrubbed.hint = mem_alloc(sizeof(*p->scrubbed.hint));
 		p->scrubbed.hint->p = p;
+		p->scrubbed.hint->dir = p->dir;
 	}
 	return p->scrubbed.hint;
 }
@@ -62,8 +62,8 @@ enum err damage_hint_load(struct partition *p, const char *dir)
 	struct scrub_place v[SCRUB_PLACES_MAX];
 	size_t size = 0;
 	char *text;
-	enum err e = small_file_read(p->shard->env, dir, DAMAGE_HINT_FILE, TEXT_BYTES_MAX - 1,
-				     &text, &size);
+	enum err e = small_file_read(p->shard->env, dir, DAMAGE_HINT_FILE,
+				     DAMAGE_HINT_BYTES_MAX - 1, &text, &size);
 	int n = e ? 0 : parse_places((struct str){ text, size }, v);
 
 	if (!e)
@@ -75,13 +75,28 @@ enum err damage_hint_load(struct partition *p, const char *dir)
 	return e == ERR_NOFILES ? e : ERR_OK;
 }
 
+void damage_hint_format(const struct partition *p, char out[DAMAGE_HINT_BYTES_MAX])
+{
+	const struct scrub_note *n = p->scrubbed.note;
+	struct text t;
+
+	out[0] = '\0';
+	text_init(&t, out, DAMAGE_HINT_BYTES_MAX);
+	for (int i = 0; n && i < n->n; i++)
+		text_printf(&t, "%" PRId64 "\n%" PRId64 "\n", n->v[i].from, n->v[i].to);
+}
+
+enum err damage_hint_write(struct env *env, const char *dir, const char *text)
+{
+	return text[0] ? small_file_write(env, dir, DAMAGE_HINT_FILE, text, strlen(text))
+		       : small_file_remove(env, dir, DAMAGE_HINT_FILE);
+}
+
 static void run_save(struct job *job)
 {
 	struct damage_hint *h = CONTAINER_OF(job, struct damage_hint, job);
 
-	h->err = h->text[0] ? small_file_write(job->home, h->path, DAMAGE_HINT_FILE, h->text,
-					       strlen(h->text))
-			    : small_file_remove(job->home, h->path, DAMAGE_HINT_FILE);
+	h->err = damage_hint_write(job->home, h->path, h->text);
 }
 
 static void end_save(struct job *job)
@@ -99,24 +114,20 @@ static bool needs_save(const struct damage_hint *h, const char *text)
 
 	if (h->is_saving || p->is_dropped || p->shard->is_stopping)
 		return false;
-	return strcmp(h->text, text) != 0 || (text[0] && h->dir != p->dir) ||
+	return strcmp(h->text, text) != 0 || h->dir != p->dir ||
 	       (h->err && h->retry_ms <= env_mono_ms(p->shard->env));
 }
 
 void damage_hint_save(struct partition *p)
 {
-	const struct scrub_note *n = p->scrubbed.note;
-	char buf[TEXT_BYTES_MAX] = "";
+	char buf[DAMAGE_HINT_BYTES_MAX] = "";
 	struct damage_hint *h;
-	struct text t;
 
-	if (!n && !p->scrubbed.hint)
+	if (!p->scrubbed.note && !p->scrubbed.hint)
 		return;
 	h = get_hint(p);
-	text_init(&t, buf, sizeof(buf));
-	for (int i = 0; n && i < n->n; i++)
-		text_printf(&t, "%" PRId64 "\n%" PRId64 "\n", n->v[i].from, n->v[i].to);
-	if (t.n == 0)
+	damage_hint_format(p, buf);
+	if (!buf[0])
 		set_counted(h, false);
 	if (!needs_save(h, buf))
 		return;

@@ -4,12 +4,16 @@
  * The file is only a hint: its places refuse no read, but health reports them until the scrubber
  * has checked them again.  Kafka and older releases ignore it. */
 #pragma once
-#include "common/base/base.h"
+#include "broker/shard/tasks/scrubbing.h"
 
-struct partition;
+#define DAMAGE_HINT_BYTES_MAX (SCRUB_PLACES_MAX * 2 * 21)
 
 /* In the job that opens the log in `dir`.  Fails only for lack of descriptors. */
 must_check enum err damage_hint_load(struct partition *, const char *dir);
 /* A job writes or removes the file if the places have changed. */
 void damage_hint_save(struct partition *);
+/* The file's text, which is empty without damage. */
+void damage_hint_format(const struct partition *, char out[DAMAGE_HINT_BYTES_MAX]);
+/* Blocks.  An empty text removes the file. */
+must_check enum err damage_hint_write(struct env *, const char *dir, const char *text);
 void damage_hint_free(struct partition *);

@@ -16,6 +16,7 @@
 #include "broker/shard/dirs/second_copy.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/dirs/dirs.h"
+#include "broker/shard/tasks/damage_hint.h"
 #include "broker/shard/tasks/move_priv.h"
 #include "broker/shard/partition/persist_now.h"
 #include "broker/shard/dirs/removal.h"
@@ -36,6 +37,7 @@ struct move_swap {
 	bool has_target_failed, has_source_failed;
 	bool is_original_left; /* there was no space to rename it */
 	char retired[LOGDIR_NAME_MAX];
+	char damage_hint[DAMAGE_HINT_BYTES_MAX];
 	int32_t n_epochs;
 	struct epoch_entry epochs[];
 };
@@ -54,6 +56,8 @@ static enum err complete_copy(struct future_log *f, const struct move_swap *s)
 		e = epoch_file_write(f->env, f->path, s->epochs, s->n_epochs);
 	if (!e && s->done_order > 0)
 		e = order_file_write(f->env, f->path, s->done_order);
+	if (!e)
+		e = damage_hint_write(f->env, f->path, s->damage_hint);
 	if (!e)
 		e = producers_copy_write(f->env, s->producers);
 	return e ? e : partition_meta_place(f->env, f->path, f->topic_id, dirs_placement(s->dirs));
@@ -151,6 +155,7 @@ static struct move_swap *copy_state(const struct move *m)
 	producers_copy_add_aborts(s->producers, p, m->future.log);
 	snprintf(s->producers->dir, sizeof(s->producers->dir), "%s/%s", s->dirs->v[m->dir].path,
 		 m->name);
+	damage_hint_format(p, s->damage_hint);
 	s->n_epochs = p->epochs.n;
 	for (int32_t i = 0; i < s->n_epochs; i++)
 		s->epochs[i] = p->epochs.v[i];

@@ -20,7 +20,7 @@
 #define TRUST_MS 30000 /* at most, for cached bytes: another process may have loaded them again */
 
 static bool is_active(const struct partition *, int64_t offset);
-static void close_segment(struct partition *);
+static void close_segment(struct partition *, int64_t damaged_at);
 
 void scrubbing_init(struct shard *s)
 {
@@ -81,7 +81,7 @@ static void look_again(struct partition *p, int64_t now_ms)
 			v->again_ms = now_ms + (v->is_hint ? SOON_MS : AGAIN_MS);
 			/* A segment that is being written to may never be checked. */
 			if (v->is_hint && is_active(p, v->from))
-				close_segment(p);
+				close_segment(p, v->from);
 			look_at_once(p, v->from);
 			return;
 		}
@@ -193,6 +193,30 @@ void scrubbing_over(struct partition *p, int64_t again_ms)
 	s->due_ms = env_mono_ms(p->shard->env) + again_ms + 1;
 }
 
+static bool has_place_at(const struct scrub_note *n, int64_t offset)
+{
+	for (int i = 0; n && i < n->n; i++)
+		if (n->v[i].from <= offset && offset < n->v[i].to)
+			return true;
+	return false;
+}
+
+/* As a hint, health names the damage, and look_again repeats the roll. */
+static void wait_for_space_to_roll(struct partition *p)
+{
+	int64_t at = p->scrubbed.rolling_for;
+	struct scrub_place place = { .from = at,
+				     .to = at + 1,
+				     .is_hint = true,
+				     .err = ERR_NOSPACE,
+				     .again_ms = env_mono_ms(p->shard->env) + SOON_MS,
+				     .awaited_bytes = !scrubbing_has_space(p, 1) };
+
+	if (!has_place_at(p->scrubbed.note, at))
+		scrubbing_note(p, at, at + 1, &place, 1);
+	scrubbing_postpone(p, at, INT64_MAX, &place);
+}
+
 static void end_roll(struct partition *p, enum err e)
 {
 	p->scrubbed.is_rolling = false;
@@ -200,14 +224,17 @@ static void end_roll(struct partition *p, enum err e)
 		return;
 	p->scrubbed.is_urgent = false; /* the next read or scrub tries again */
 	list_remove(&p->scrubbed.node);
+	if (e == ERR_NOSPACE && p->state == PARTITION_OPEN && !p->is_dropped)
+		wait_for_space_to_roll(p);
 }
 
 /* Only a closed segment can be replaced. */
-static void close_segment(struct partition *p)
+static void close_segment(struct partition *p, int64_t damaged_at)
 {
 	if (p->scrubbed.is_rolling)
 		return;
 	p->scrubbed.is_rolling = true;
+	p->scrubbed.rolling_for = damaged_at;
 	log_roll_submit(p, end_roll);
 }
 
@@ -224,7 +251,7 @@ bool scrubbing_suspect(struct partition *p, int64_t offset)
 	if (is_active(p, offset) && !p->scrubbed.is_rolling) {
 		log_error("scrub", "the active segment is corrupt: closing it for a repair",
 			  F_Z("partition", p->dir_name), F_I64("offset", offset));
-		close_segment(p);
+		close_segment(p, offset);
 	}
 	if (!scrubbing_mends(p))
 		look_at_once(p, base);

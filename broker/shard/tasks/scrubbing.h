@@ -19,7 +19,7 @@ struct shard;
 struct scrub_place {
 	int64_t from, to;
 	bool is_lost;     /* no replica has it, or the disk fails: readers get a fatal error */
-	bool is_hint;     /* from before the start, and not checked since: it refuses no read */
+	bool is_hint;     /* not checked yet, as after a start: it refuses no read */
 	enum err err;     /* of this broker's disk, in the last repair: ERR_NOSPACE or ERR_IO */
 	int64_t again_ms; /* monotonic: when it is looked at again */
 	int64_t awaited_bytes; /* or as soon as a segment of this size fits; 0: no sooner */
@@ -38,6 +38,7 @@ struct scrubbed { /* of a partition */
 	bool is_urgent;
 	uint8_t trust_period; /* in which its log last forgot what was verified */
 	bool is_rolling; /* its active segment is damaged */
+	int64_t rolling_for; /* is_rolling: the damaged offset */
 	struct scrub_note *note;
 	struct damage_hint *hint; /* NULL: it never had a file */
 };
