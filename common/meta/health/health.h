@@ -38,6 +38,7 @@ struct health {
 	int32_t one_rack;   /* partitions with all replicas in one of several racks */
 	bool is_leaderless; /* no controller is active, though one answers */
 	bool is_refusing;   /* some writes, or some clients, are refused */
+	bool lacks_reserve; /* a full disk has no space even for commits */
 	bool has_damage;    /* a broker has damaged records that it cannot repair now */
 	struct finding v[FINDINGS_MAX];
 	int n;

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #define SEGMENT_INODES 4 /* a log, two indexes and a producer snapshot */
+#define BLOCK_BYTES 4096
 #define DISK_FULL_SOON_MS INT64_C(86400000)
 #define CERTIFICATE_SOON_MS (30 * INT64_C(86400000))
 
@@ -17,7 +18,7 @@ struct survey {
 	int64_t full_in_ms; /* the disk that is full first; DISK_FULL_SOON_MS: none before */
 	int32_t full_broker;
 	const char *full_path;
-	bool is_full, is_rejecting;
+	bool is_full, is_rejecting, lacks_reserve;
 	struct finding disks, doors, compaction, rot;
 	struct finding certificates; /* no detail: nobody has one */
 };
@@ -78,6 +79,8 @@ static void note_usage(struct survey *s, int32_t broker, int64_t n_free, int64_t
 static void look_at_dir(struct survey *s, int32_t broker, const Weir__LogDirCondition *d)
 {
 	s->is_full |= !d->is_offline && d->is_full;
+	s->lacks_reserve |=
+		!d->is_offline && d->is_full && d->has_free_bytes && d->free_bytes < BLOCK_BYTES;
 	if (d->is_offline || d->is_full || lacks_inodes(d))
 		tell_dir(s, broker, d);
 	if (d->is_offline || !d->has_total_bytes || d->total_bytes <= 0)
@@ -382,5 +385,6 @@ void health_of_brokers(struct arena *mem, const struct health_facts *v,
 	if (defaults.detail)
 		health_find(h, defaults);
 	h->is_refusing |= s.is_full || s.is_rejecting;
+	h->lacks_reserve = s.lacks_reserve;
 	judge_racks(mem, v, h);
 }

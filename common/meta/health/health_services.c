@@ -59,4 +59,8 @@ void health_judge_services(const struct image *im, struct health *h)
 			grade_combine(h->services[SERVICE_READS], GRADE_UNKNOWN);
 	h->services[SERVICE_COMMITS] =
 		judge_service(h, CHECK_COMMITS, offsets.offline + offsets.under_min > 0);
+	/* A coordinator reports failures only after seconds, and forgets them when it restarts. */
+	if (h->lacks_reserve)
+		h->services[SERVICE_COMMITS] =
+			grade_combine(h->services[SERVICE_COMMITS], GRADE_UNKNOWN);
 }

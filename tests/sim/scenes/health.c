@@ -48,6 +48,8 @@ static void play_full_disks(struct stage *s)
 	for (int broker = X; broker <= Z; broker++)
 		fill_disk(s, broker);
 	expect_writes_after_fault(s, GRADE_CRITICAL);
+	expect(s, health_watch_judge(s->cluster, SERVICE_COMMITS) == GRADE_UNKNOWN,
+	       "no commit to be promised without a free block");
 	for (int broker = X; broker <= Z; broker++)
 		mend_disk(s, broker);
 	health_watch_await_all_clear(s->cluster);
