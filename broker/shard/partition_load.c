@@ -13,7 +13,7 @@
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/persist_now.h"
 #include "broker/shard/base/shard.h"
-#include "broker/shard/tasks/damage_hint.h"
+#include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/trash/trash.h"
 #include "broker/shard/trash/trash_manifest.h"
 #include "broker/shard/trash/trash_stage.h"
@@ -115,7 +115,7 @@ static enum err load(struct open_job *j, struct plog_names *names)
 
 	if ((e = former_retention_load(j->p, j->path)))
 		return e;
-	if (names->has_damage_hint && (e = damage_hint_load(j->p, j->path)))
+	if (names->has_damage_hint && (e = scrubbing_load_hints(j->p, j->path)))
 		return e;
 	if (names->is_lowered && (e = plog_point_is_void(env, j->path, &is_void)))
 		return e;

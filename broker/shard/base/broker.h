@@ -51,7 +51,7 @@ struct broker {
 	/* shared by the shards */
 	struct throttle leader_throttle, follower_throttle, dirs_throttle, cleaner_throttle;
 	struct throttle scrub_throttle;
-	_Atomic int32_t n_damaged_at_start; /* partitions that still are, or may be: damage_hint.h */
+	_Atomic int32_t n_damaged_at_start; /* partitions that may still be: damage_hint.h */
 	struct compacting *compacting; /* shard 0's */
 	struct disk_forecast *disk_forecast;       /* the same */
 	struct client_report *client_report; /* condition.h; NULL in tests of less than a broker */

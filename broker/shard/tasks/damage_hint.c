@@ -56,22 +56,21 @@ static int parse_places(struct str rest, struct scrub_place v[SCRUB_PLACES_MAX])
 	return n;
 }
 
-enum err damage_hint_load(struct partition *p, const char *dir)
+enum err damage_hint_load(struct partition *p, const char *dir,
+			  struct scrub_place v[SCRUB_PLACES_MAX], int *n)
 {
 	struct damage_hint *h = get_hint(p);
-	struct scrub_place v[SCRUB_PLACES_MAX];
 	size_t size = 0;
 	char *text;
 	enum err e = small_file_read(p->shard->env, dir, DAMAGE_HINT_FILE,
 				     DAMAGE_HINT_BYTES_MAX - 1, &text, &size);
-	int n = e ? 0 : parse_places((struct str){ text, size }, v);
 
+	*n = e ? 0 : parse_places((struct str){ text, size }, v);
 	if (!e)
 		snprintf(h->text, sizeof(h->text), "%s", text);
 	mem_free(text);
 	h->dir = p->dir;
-	scrubbing_note(p, 0, INT64_MAX, v, n);
-	set_counted(h, n > 0);
+	set_counted(h, *n > 0);
 	return e == ERR_NOFILES ? e : ERR_OK;
 }
 

@@ -8,8 +8,9 @@
 
 #define DAMAGE_HINT_BYTES_MAX (SCRUB_PLACES_MAX * 2 * 21)
 
-/* In the job that opens the log in `dir`.  Fails only for lack of descriptors. */
-must_check enum err damage_hint_load(struct partition *, const char *dir);
+/* Blocks.  Fails only for lack of descriptors, and then gives no places. */
+must_check enum err damage_hint_load(struct partition *, const char *dir,
+				     struct scrub_place v[SCRUB_PLACES_MAX], int *n);
 /* A job writes or removes the file if the places have changed. */
 void damage_hint_save(struct partition *);
 /* The file's text, which is empty without damage. */

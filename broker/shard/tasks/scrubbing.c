@@ -394,6 +394,16 @@ void scrubbing_note(struct partition *p, int64_t from, int64_t to, const struct 
 	*was = now;
 }
 
+enum err scrubbing_load_hints(struct partition *p, const char *dir)
+{
+	struct scrub_place v[SCRUB_PLACES_MAX];
+	int n;
+	enum err e = damage_hint_load(p, dir, v, &n);
+
+	scrubbing_note(p, 0, INT64_MAX, v, n);
+	return e;
+}
+
 void scrubbing_free(struct partition *p)
 {
 	list_remove(&p->scrubbed.node);

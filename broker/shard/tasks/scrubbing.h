@@ -79,6 +79,8 @@ bool scrubbing_has_space(const struct partition *, int64_t bytes); /* beside all
 /* The places that are known to be bad in [from, to) are these now. */
 void scrubbing_note(struct partition *, int64_t from, int64_t to, const struct scrub_place *,
 		    int n);
+/* In the job that opens the log in `dir`: notes the places of damage_hint.h. */
+must_check enum err scrubbing_load_hints(struct partition *, const char *dir);
 bool scrubbing_is_lost(const struct partition *, int64_t from, int64_t to); /* as is known */
 /* Those in [from, to) could not be repaired, and take the state; lost ones stay lost. */
 void scrubbing_postpone(struct partition *, int64_t from, int64_t to,
