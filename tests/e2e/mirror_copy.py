@@ -476,5 +476,27 @@ def a_move_between_log_directories_does_not_repeat_an_order():
         expect_eq(old.log_text(1).count("set aside to follow the source"), 1, "truncations")
 
 
+@test
+def a_damaged_order_file_neither_repeats_nor_skips_an_order():
+    with mirror.pair() as (old, new):
+        old.create("t", rf=1)
+        fail_over_early(old, new)
+        new.weir("mirror", "reverse", "m", "--yes")
+        wait_range(old, 0, 2)
+        with open(old.log_dir(1, "t") + "/mirror-order", "r+b") as f:
+            f.write(b"99\n")
+        old.restart(1)
+        expect_eq(read_committed(old, b"new"), [b"shared", b"new"], "values")
+        expect_eq(old.log_text(1).count("set aside to follow the source"), 1, "truncations")
+        mirror.failover(old)
+        old.weir("mirror", "reverse", "m", "--yes")
+        mirror.failover(new)
+        append(old, make_batch([b"never copied"] * 3))
+        append(new, make_batch([b"newer"]))
+        new.weir("mirror", "reverse", "m", "--yes")
+        wait_range(old, 0, 3)
+        expect_eq(read_committed(old, b"newer"), [b"shared", b"new", b"newer"], "values after the second order")
+
+
 if __name__ == "__main__":
     main()

@@ -61,24 +61,50 @@ static bool describes_file(struct env *env, const char *dir, const char *name,
 	return has_same_id && now.born_ns && now.modified_ns > written_ns;
 }
 
-/* describes_file comes last: it costs system calls, and matters only after a mismatch. */
-static enum err check_content(struct env *env, const char *dir, const char *name, struct str text)
+/* ERR_NOT_FOUND: it is missing or torn. */
+static enum err read_record(struct env *env, const char *dir, const char *name,
+			    uint8_t record[RECORD_BYTES])
 {
 	char crc_name[SMALL_PATH_MAX], *bytes;
-	const uint8_t *record;
 	size_t n;
 	enum err e;
 
 	snprintf(crc_name, sizeof(crc_name), "%s" CHECKED_FILE_SUFFIX, name);
 	if ((e = small_file_read(env, dir, crc_name, RECORD_BYTES, &bytes, &n)))
-		return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
-	record = (const uint8_t *)bytes;
-	if (n == RECORD_BYTES && load_be32(record + OWN_CRC_AT) == crc32c(0, record, OWN_CRC_AT) &&
-	    load_be32(record + CONTENT_CRC_AT) != crc32c(0, text.at, text.n) &&
-	    describes_file(env, dir, name, record))
-		e = ERR_CORRUPT;
+		return e == ERR_LIMIT ? ERR_NOT_FOUND : e;
+	memcpy(record, bytes, n);
 	mem_free(bytes);
-	return e;
+	return n == RECORD_BYTES && load_be32(record + OWN_CRC_AT) == crc32c(0, record, OWN_CRC_AT)
+		       ? ERR_OK
+		       : ERR_NOT_FOUND;
+}
+
+static bool matches_text(const uint8_t *record, struct str text)
+{
+	return load_be32(record + CONTENT_CRC_AT) == crc32c(0, text.at, text.n);
+}
+
+/* describes_file comes last: it costs system calls, and matters only after a mismatch. */
+static enum err check_content(struct env *env, const char *dir, const char *name, struct str text)
+{
+	uint8_t record[RECORD_BYTES];
+	enum err e = read_record(env, dir, name, record);
+
+	if (e || matches_text(record, text))
+		return e == ERR_NOT_FOUND ? ERR_OK : e;
+	return describes_file(env, dir, name, record) ? ERR_CORRUPT : ERR_OK;
+}
+
+enum err checked_file_compare(struct env *env, const char *dir, const char *name, struct str text)
+{
+	uint8_t record[RECORD_BYTES];
+	enum err e = read_record(env, dir, name, record);
+
+	if (e)
+		return e;
+	if (!describes_file(env, dir, name, record))
+		return ERR_NOT_FOUND;
+	return matches_text(record, text) ? ERR_OK : ERR_CORRUPT;
 }
 
 enum err checked_file_read(struct env *env, const char *dir, const char *name, size_t max,

@@ -7,7 +7,7 @@
  * file with that time, which copies keep, and to the same file if that was later changed in place.
  * Kafka and older releases ignore <name>.crc and replace the file by one with another id and time.
  * Such a file is read unchecked, like one whose .crc is missing or torn, so the .crc needs no sync.
- * Both functions block. */
+ * All functions block. */
 #pragma once
 #include "broker/log/format/small_file.h"
 
@@ -19,3 +19,7 @@ must_check enum err checked_file_write(struct env *, const char *dir, const char
 /* Like small_file_read; ERR_CORRUPT if the content has changed since it was written. */
 must_check enum err checked_file_read(struct env *, const char *dir, const char *name, size_t max,
 				      char **at, size_t *n);
+/* Did checked_file_write store this text, whatever the file holds now?  ERR_CORRUPT: it stored
+ * another.  ERR_NOT_FOUND: no checksum applies to the file. */
+must_check enum err checked_file_compare(struct env *, const char *dir, const char *name,
+					 struct str text);

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "broker/log/format/small_file.h"
+#include "broker/log/format/checked_file.h"
 
 #define ORDER_FILE "mirror-order"
 #define ORDER_BYTES_MAX 16
@@ -13,7 +13,7 @@ enum err order_file_read(struct env *env, const char *dir, int32_t *order_epoch)
 	struct str rest, line;
 	int64_t epoch;
 	char *text;
-	enum err e = small_file_read(env, dir, ORDER_FILE, ORDER_BYTES_MAX, &text, &rest.n);
+	enum err e = checked_file_read(env, dir, ORDER_FILE, ORDER_BYTES_MAX, &text, &rest.n);
 
 	*order_epoch = 0;
 	if (e)
@@ -31,5 +31,13 @@ enum err order_file_write(struct env *env, const char *dir, int32_t order_epoch)
 	char text[ORDER_BYTES_MAX];
 
 	snprintf(text, sizeof(text), "%d\n", order_epoch);
-	return small_file_write(env, dir, ORDER_FILE, text, strlen(text));
+	return checked_file_write(env, dir, ORDER_FILE, text, strlen(text));
+}
+
+enum err order_file_compare(struct env *env, const char *dir, int32_t order_epoch)
+{
+	char text[ORDER_BYTES_MAX];
+
+	snprintf(text, sizeof(text), "%d\n", order_epoch);
+	return checked_file_compare(env, dir, ORDER_FILE, str_of(text));
 }

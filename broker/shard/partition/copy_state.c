@@ -97,22 +97,37 @@ bool copy_state_has_order(const struct partition *p)
 	return p->mirroring.order_epoch > p->copy.done_order;
 }
 
+/* Repeating an order would remove records that were copied since, and skipping one would keep
+ * diverged records.  The checksum tells which case it is.  Without one nothing is removed: the
+ * leader or the source will tell where this log diverges. */
+static enum err infer_done_order(const struct order *o, int32_t *done_epoch)
+{
+	enum err e = order_file_compare(o->env, o->dir, o->epoch);
+
+	if (e && e != ERR_CORRUPT && e != ERR_NOT_FOUND)
+		return e;
+	log_warn("partition", "mirror-order is damaged: check the disk", F_Z("dir", o->dir));
+	*done_epoch = e == ERR_CORRUPT ? 0 : o->epoch;
+	return ERR_OK;
+}
+
 /* Every epoch in the log was below the order's when it was given, so a higher one proves that the
- * order was carried out even if the file is lost.  An unreadable file was written for some order:
- * if that was an earlier one, the leader or the source will tell where this log diverges. */
+ * order was carried out even if the file is lost. */
 static enum err read_done_order(struct order *o)
 {
 	int32_t done_epoch = o->done_epoch;
 	enum err e = order_file_read(o->env, o->dir, &done_epoch);
 
+	if (e == ERR_CORRUPT)
+		e = infer_done_order(o, &done_epoch);
 	/* The attempt that wrote the file may have failed before its name was durable. */
 	if (!e && done_epoch >= o->epoch && o->last_epoch < o->epoch)
 		e = o->env->files->sync_dir(o->env, o->dir);
 	if (!e)
 		o->done_epoch = done_epoch;
-	if (e == ERR_CORRUPT || (!e && o->last_epoch >= o->epoch))
+	if (!e && o->last_epoch >= o->epoch)
 		o->done_epoch = o->epoch;
-	return e == ERR_CORRUPT ? ERR_OK : e;
+	return e;
 }
 
 static void prepare_order(struct discard_cut *c)
