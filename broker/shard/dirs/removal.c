@@ -339,6 +339,8 @@ static void rename_one(struct env *env, struct removal *r)
 		enum err written = trash_put_write(env, r->draft, path);
 
 		r->has_manifest = written == ERR_OK;
+		if (written) /* with a torn one, a start would keep what the removal has left */
+			(void)!small_file_remove(env, path, LOGDIR_MANIFEST);
 		e = written == ERR_NOFILES ? written : ERR_OK;
 	}
 	if (!e)

@@ -114,6 +114,8 @@ struct trash *trash_new(struct broker *b)
 		d->knows_staged = b->dirs->v[i].is_unusable;
 		if (!b->dirs->v[i].is_unusable && scan_dir(t, i, TRASH_SCAN_START))
 			d->has_changed = true;
+		if (d->index.has_made_stray)
+			atomic_store(&b->dirs->v[i].has_strays, true);
 		d->expires_ms = d->index.rows.n > 0 ? 0 : TRASH_NEVER;
 	}
 	return t;

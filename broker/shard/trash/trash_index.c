@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "broker/log/format/partition_meta.h"
+#include "broker/log/log.h"
 #include "broker/log/trash_files.h"
 #include "broker/shard/trash/trash_manifest.h"
 #include "broker/shard/trash/trash_stage.h"
@@ -93,16 +94,46 @@ static enum err adopt_manifest(struct trash_row *row)
 	return row->entry ? ERR_OK : ERR_NOT_FOUND;
 }
 
-static void report_damaged_manifest(struct env *env, const char *dir)
+static bool is_part_of_log(const char *name)
+{
+	struct str replica, topic;
+	int32_t partition;
+
+	return logdir_deleted_parse(str_of(name), &replica) &&
+	       logdir_parse(replica, &topic, &partition) &&
+	       str_eq(topic, STR(TRASH_SEGMENTS_TOPIC));
+}
+
+/* A removal unlinks the manifest first, so one that is there and invalid is damaged or torn.  A
+ * part of a log is not kept: nothing else names its topic, and restoring a -stray directory would
+ * write to files that it shares with that log.  ERR_NOT_FOUND: the directory is to be removed. */
+static enum err keep_damaged_entry(struct trash_index *x, const char *name, const char *dir)
 {
 	char path[SMALL_PATH_MAX + sizeof(LOGDIR_MANIFEST)];
+	bool has_records = false;
+	enum err e;
 
 	snprintf(path, sizeof(path), "%s/" LOGDIR_MANIFEST, dir);
-	if (!uuid_is_zero(file_id(env, path)))
+	if (uuid_is_zero(file_id(x->env, path)))
+		return ERR_NOT_FOUND;
+	if (!is_part_of_log(name) && (e = plog_has_records(x->env, dir, &has_records)))
+		return e;
+	if (!has_records) {
 		log_warn("trash",
 			 LOGDIR_MANIFEST " is damaged, and its entry is deleted: only another "
 					 "replica or a backup can restore these records",
 			 F_Z("dir", dir));
+		return ERR_NOT_FOUND;
+	}
+	snprintf(path, sizeof(path), "%.*s-stray", (int)(strlen(dir) - strlen("-delete")), dir);
+	if ((e = x->env->files->rename(x->env, dir, path)))
+		return e;
+	x->has_made_stray = true;
+	log_warn("trash",
+		 LOGDIR_MANIFEST " is damaged, and its entry is kept until it is purged: see weir "
+				 "trash list",
+		 F_Z("as", path));
+	return ERR_OK; /* without a sync: the next start would repeat it */
 }
 
 /* ERR_NOT_FOUND: it is no entry, or not yet. */
@@ -117,7 +148,7 @@ static enum err read_row(struct trash_index *x, struct trash_row *row, enum tras
 	snprintf(path, sizeof(path), "%s/%s", x->root, row->name);
 	e = trash_manifest_read(x->env, path, &row->entry);
 	if (e == ERR_NOT_FOUND && how == TRASH_SCAN_START)
-		report_damaged_manifest(x->env, path);
+		return keep_damaged_entry(x, row->name, path);
 	if (!e && strcmp(row->entry->directory, row->name) != 0)
 		e = adopt_manifest(row);
 	if (e == ERR_NOT_FOUND && is_stray)

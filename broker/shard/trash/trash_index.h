@@ -22,10 +22,11 @@ struct trash_index {
 	const char *root;
 	struct strmap rows; /* by directory name */
 	bool has_staged;
+	bool has_made_stray; /* of an entry with a damaged manifest */
 };
 
 enum trash_scan {
-	TRASH_SCAN_START,  /* also removes -delete directories without a valid manifest */
+	TRASH_SCAN_START,  /* also removes or sets aside -delete directories that are no entries */
 	TRASH_SCAN_NEW,    /* also syncs the manifests of new entries */
 	TRASH_SCAN_STRAYS, /* the same, and reads new -stray directories */
 };
