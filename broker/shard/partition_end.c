@@ -86,6 +86,8 @@ void partition_close(struct partition *p, bool is_synced)
 	}
 	p->recovery_point = plog_recovery_point(p->log);
 	end = plog_end(p->log);
+	/* For the last checkpoint: retention may have ended after the shard began to stop. */
+	p->replica.log_start = i64_max(p->replica.log_start, plog_segment_base(p->log, 0));
 	p->has_lowered_point = plog_leave_lowered(p->log);
 	closed = is_synced ? plog_close_synced(p->log) : plog_close(p->log);
 	p->log = NULL;

@@ -6,6 +6,7 @@
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/partition_open.h"
 #include "broker/shard/replication/follow.h"
+#include "broker/shard/replication/lost_start.h"
 #include "broker/shard/replication/reconcile.h"
 #include "broker/shard/replication/replica_report.h"
 #include "broker/shard/serve/cold_read.h"
@@ -187,6 +188,7 @@ const struct partition_listener partition_listeners[] = {
 	  .closed = stop_following },
 	{ .failed = report_offline, .freed = replica_report_free },
 	{ .freed = reconcile_free },
+	{ .became_leader = lost_start_forget },
 	{ .dropped = copy_state_note_dropped },
 	{ .freed = partition_open_free },
 	{ .became_leader = txn_orphans_find,

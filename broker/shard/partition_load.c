@@ -12,6 +12,7 @@
 #include "broker/shard/partition_open_priv.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/persist_now.h"
+#include "broker/shard/replication/lost_start.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/trash/trash.h"
@@ -130,6 +131,8 @@ static enum err load(struct open_job *j, struct plog_names *names)
 		return e;
 	/* A reader who is told of an abort whose marker is gone skips committed records. */
 	if ((e = plog_settle_exchanges(env, j->path, names)))
+		return e;
+	if ((e = lost_start_detect(j, names)))
 		return e;
 	if ((e = aborts_load(env, j->p, j->path, names, j->snapshot, &j->aborts)))
 		return e;

@@ -20,6 +20,7 @@
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/partition/persist.h"
+#include "broker/shard/partition/remote_range.h"
 #include "broker/shard/partition_open_priv.h"
 #include "broker/shard/replication/replica_report.h"
 #include "broker/shard/base/shard.h"
@@ -86,6 +87,7 @@ static void open_log(struct partition *p, const struct image_topic *t)
 	j = open_job_new(p, found);
 	j->is_staged = staged_dir >= 0;
 	j->has_other_replicas = image_partition(t, number)->replicas.n > 1;
+	j->remote_end = partition_get_remote(p) ? partition_get_remote(p)->end : 0;
 	j->options.leader_epoch = image_partition(t, number)->leader_epoch;
 	p->n_jobs++;
 	open_tick(j);
@@ -526,6 +528,9 @@ static bool is_unvouched(const struct open_job *j, enum replica_report_of *of)
 	*of = REPLICA_REPORT_OFFLINE;
 	if (j->p->state != PARTITION_OPEN)
 		return j->err != ERR_EXISTS;
+	*of = REPLICA_REPORT_DAMAGED;
+	if (j->p->reconcile.has_lost_start && j->has_other_replicas)
+		return true;
 	*of = r->bytes_quarantined > 0 ? REPLICA_REPORT_DAMAGED : REPLICA_REPORT_SHORT;
 	if (r->corrupt_offset >= 0)
 		return is_damage_unexpected(j);

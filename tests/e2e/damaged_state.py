@@ -237,6 +237,58 @@ def a_vanished_first_segment_is_repaired_and_moves_no_log_start():
         expect(path.name in found, "weir log verify found nothing")
 
 
+def remove_oldest_segments(c, broker, topic, n=1):
+    """Returns the base offset of the first one that is left."""
+    segments = sorted(Path(c.log_dir(broker, topic)).glob("*.log"))
+    for segment in segments[:n]:
+        for path in segment.parent.glob(segment.stem + ".*"):
+            path.unlink()
+    return int(segments[n].stem)
+
+
+@test
+def removed_oldest_segments_are_fetched_again_and_move_no_log_start():
+    with Cluster() as c:
+        sent = write_segments(c, "t")
+        write_segments(c, "everywhere")
+        c.create("only", [[1]], internal_segment_bytes=4096)
+        send_values(producer(c), b"x" * 900, 12, "only")
+        c.weir("topics", "trim", "t", "--before", "1", "--yes")
+        stop(c, 3, 2, 1)
+        remove_oldest_segments(c, 1, "t", 2)
+        starts = {"only": remove_oldest_segments(c, 1, "only")}
+        for broker in 1, 2, 3:
+            starts["everywhere"] = remove_oldest_segments(c, broker, "everywhere")
+        start_alone(c, 1)
+        expect(c.partition("t")["leader"] < 0, "the replica leads without its oldest records")
+        c.kill(1)  # the checkpoint proves nothing from here on
+        start(c)
+        c.weir("leaders", "elect", "everywhere-0", "--unclean", "--allow-data-loss")
+        for broker in 1, 2:
+            lead_with(c, "t", broker)
+            expect_eq(values(c, "t"), sent[1:], f"the records of broker {broker}")
+        c.wait_isr("everywhere", [1, 2, 3])
+        for topic, offset in starts.items():
+            expect_eq(values(c, topic), sent[offset:], f"the records of {topic}")
+        expect("the log starts later" in c.log_text(1), "the only replica gave no warning")
+        expect_eq(list(Path(c.dir).rglob("lost-start")), [], "the files that are left")
+
+
+@test
+def a_log_start_checkpoint_of_another_release_shows_no_loss():
+    with Cluster() as c:
+        sent = write_segments(c, "t")
+        stop(c, 3, 2, 1)
+        offset = remove_oldest_segments(c, 1, "t")  # as retention does
+        path = Path(c.log_dir(1, "t")).with_name("log-start-offset-checkpoint")
+        path.with_suffix(".tmp").write_bytes(path.read_bytes())
+        path.with_suffix(".tmp").rename(path)
+        start_alone(c, 1)
+        expect_eq(c.wait_leader("t"), 1, "the leader")
+        start(c)
+        expect_eq(values(c, "t"), sent[offset:], "the records")
+
+
 @test
 def a_vanished_segment_turns_no_aborted_record_into_a_committed_one():
     with Cluster(conf={"transaction.state.log.num.partitions": 1, "offsets.topic.num.partitions": 1}) as c:
@@ -313,10 +365,10 @@ def damaged_ids_are_traced_to_meta_properties():
 
 
 @test
-def a_damaged_trash_manifest_or_metadata_position_is_reported():
+def a_damaged_trash_manifest_or_metadata_position_is_reported_and_loses_nothing():
     with Cluster(1) as c:
         c.create("t", rf=1)
-        send_values(producer(c), b"x", 1)
+        sent = send_values(producer(c), b"x", 1)
         root = Path(c.log_dir(1, "t")).parent
         c.weir("topics", "delete", "t", "--yes")
         manifest = wait_for(lambda: list(root.glob("t-0.*-delete/trash-manifest")), 30, "the trash")[0]
@@ -327,6 +379,8 @@ def a_damaged_trash_manifest_or_metadata_position_is_reported():
         c.restart(1)
         wait_for(lambda: "trash-manifest is damaged" in c.log_text(1), 10, "a warning")
         expect(".weir_metadata_position" in found, "weir log verify found nothing")
+        c.weir("topics", "undelete", "t", "--accept-loss")
+        expect_eq(values(c, "t"), sent, "the restored records")
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@
 
 #include <stdatomic.h>
 
+#include "broker/log/format/checked_file.h"
 #include "broker/log/format/checkpoint.h"
 #include "broker/log/format/logdir.h"
 #include "broker/shard/base/call.h"
@@ -46,6 +47,7 @@ struct dir_writer { /* of one log directory */
 	struct nudge hurry, start_moved;
 	bool is_busy, is_wanted_again, is_stopped;
 	bool has_only_starts, has_new_starts; /* this round */
+	bool has_inexact_starts;              /* this round: a log may start above its row */
 	struct arena text;                    /* topic names, copied: partitions may go meanwhile */
 	struct rows rows[KINDS];
 };
@@ -188,6 +190,7 @@ static void start(struct dir_writer *c, bool has_only_starts)
 static void begin(struct dir_writer *c)
 {
 	arena_reset(&c->text);
+	c->has_inexact_starts = false;
 	for (int k = 0; k < KINDS; k++) {
 		c->rows[k].n = 0;
 		c->rows[k].digest = 1;
@@ -230,6 +233,7 @@ static void gather(struct partition *p, void *arg)
 	c->has_new_starts |= log_start > p->durable_start.offset || p->durable_start.was_refused;
 	if (log_start > 0)
 		add(c, LOG_START, topic, p->number, log_start);
+	c->has_inexact_starts |= p->state == PARTITION_OFFLINE;
 	if (p->state != PARTITION_OPEN)
 		return;
 	add(c, RECOVERY_POINT, topic, p->number, persist_recovery_point(p));
@@ -242,6 +246,8 @@ static void gather(struct partition *p, void *arg)
 
 static void gather_unopened(struct dir_writer *c)
 {
+	const struct dir *dir = &c->broker->dirs->v[c->dir];
+
 	STRMAP_FOR (slot, &c->broker->dirs->found) {
 		const struct dirs_row *r = slot->value;
 		struct str topic;
@@ -249,6 +255,9 @@ static void gather_unopened(struct dir_writer *c)
 		if (r->dir != c->dir || atomic_load(&r->taken) ||
 		    !logdir_parse(r->name, &topic, &number))
 			continue;
+		/* After a crash, a log that was not opened rules out a clean stop. */
+		c->has_inexact_starts |=
+			dir->was_clean && !(dir->has_checked_starts && r->is_checkpointed);
 		add(c, RECOVERY_POINT, topic, number, r->recovery_point);
 		add(c, HIGH_WATERMARK, topic, number, r->high_watermark);
 		if (r->log_start > 0)
@@ -393,6 +402,21 @@ static void remove_lowered_points(struct dir_writer *c)
 		pass_all(c->broker->shards[i], sync_removal, c);
 }
 
+/* Beside a clean-shutdown marker, the checksum says that no log starts above its row
+ * (lost_start.h).  One of the two must go if that is not certain. */
+static void disown_inexact_starts(const struct dir_writer *c)
+{
+	const struct rows *r = &c->rows[LOG_START];
+	struct dirs *dirs = c->broker->dirs;
+
+	if ((r->written == r->digest && !c->has_inexact_starts) ||
+	    atomic_load(&dirs->v[c->dir].is_unsettled) || !dirs_check(dirs, c->dir))
+		return;
+	if (small_file_remove(c->env, dirs->v[c->dir].path,
+			      CHECKPOINT_LOG_START CHECKED_FILE_SUFFIX))
+		dirs_unsettle(dirs, c->dir);
+}
+
 /* The loops have ended, so every shard's partitions may be read from here. */
 void checkpoints_finish(struct checkpoints *all)
 {
@@ -404,6 +428,7 @@ void checkpoints_finish(struct checkpoints *all)
 			pass_all(c->broker->shards[i], gather, c);
 		write_work(&c->job);
 		write_done(&c->job);
+		disown_inexact_starts(c);
 		remove_lowered_points(c);
 	}
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "broker/log/adopt.h"
+#include "broker/log/format/checked_file.h"
 #include "broker/log/format/checkpoint.h"
 #include "broker/log/format/clean_marker.h"
 #include "broker/log/format/logdir.h"
@@ -383,6 +384,9 @@ static enum err read_offsets(struct finding *f, const char *name, size_t field)
 
 	if (e)
 		return e == ERR_CORRUPT ? distrust_checkpoint(d->env, &d->v[f->dir], name) : e;
+	if (cp.text && strcmp(name, CHECKPOINT_LOG_START) == 0)
+		d->v[f->dir].has_checked_starts =
+			!checked_file_compare(d->env, d->v[f->dir].path, name, str_of(cp.text));
 	for (int32_t i = 0; i < cp.n; i++) {
 		snprintf(dir_name, sizeof(dir_name), "%.*s-%d", (int)cp.v[i].topic.n,
 			 cp.v[i].topic.at, cp.v[i].partition);

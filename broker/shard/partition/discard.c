@@ -118,7 +118,8 @@ static Weir__TrashReason get_trash_reason(struct discard d)
 	if (d.reason == DISCARD_TRIMMED)
 		return WEIR__TRASH_REASON__TRASH_TRIMMED;
 	if (d.reason == DISCARD_DIVERGED || d.reason == DISCARD_MISSED_TOMBSTONES ||
-	    d.reason == DISCARD_MIRROR_ORDER || d.reason == DISCARD_BEHIND_REMOTE)
+	    d.reason == DISCARD_MIRROR_ORDER || d.reason == DISCARD_BEHIND_REMOTE ||
+	    d.reason == DISCARD_LOST_START)
 		return WEIR__TRASH_REASON__TRASH_TRUNCATED;
 	return WEIR__TRASH_REASON__TRASH_LEADER_LOG_START;
 }

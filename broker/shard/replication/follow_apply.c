@@ -11,7 +11,9 @@
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/replication/follow.h"
 #include "broker/shard/partition/partition_write.h"
+#include "broker/shard/replication/lost_start.h"
 #include "broker/shard/replication/reconcile.h"
+#include "broker/shard/replication/replica_report.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/space.h"
 #include "broker/shard/tier/remote_lookup.h"
@@ -61,6 +63,23 @@ static bool is_sent_back(const struct partition *p, const struct fetch_response_
 	       plog_start(p->log) == plog_end(p->log) && plog_start(p->log) > r->log_start_offset;
 }
 
+/* The leader has agreed with this log, so it has all of its records.  A leader that doubts its own
+ * producers lets any follower join the ISR, which the replica must leave before it is emptied. */
+static enum follow_verdict regain_start(struct partition *p, int64_t leader_start)
+{
+	static const struct discard why = { DISCARD_LOST_START, EVIDENCE_COMMITTED_COPY };
+
+	if (leader_start >= plog_start(p->log) || p->reconcile.is_forgetting_start) {
+		lost_start_forget(p);
+	} else if (partition_is_in_sync(p, p->replica.self) || reconcile_is_in_elr(p)) {
+		replica_report_free(p);
+		replica_report_lost(p, REPLICA_REPORT_SHORT);
+	} else {
+		return restart_log(p, leader_start, why, NULL);
+	}
+	return FOLLOW_REST;
+}
+
 /* Errors first, then divergence, then records; the leader's marks are believed only at the end. */
 enum follow_verdict follow_apply(struct partition *p, const struct fetch_response_partition *r)
 {
@@ -81,6 +100,8 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 	    is_sent_back(p, r))
 		return restart_log(p, r->log_start_offset, behind_leader, NULL);
 	p->reconcile.checkpointed_high_watermark = 0;
+	if (p->reconcile.has_lost_start && r->log_start_offset >= 0)
+		return regain_start(p, r->log_start_offset);
 	p->reconcile.expired_to = i64_max(p->reconcile.expired_to, r->tombstones_removed_to);
 	if (r->tombstones_removed_to > p->reconcile.tombstones_removed_to) {
 		if (reconcile_missed_tombstones(p, r->tombstones_removed_to))

@@ -24,6 +24,8 @@ static bool tells_all(const struct partition *p)
 int64_t producer_sync_from(struct partition *p)
 {
 	enter_epoch(p);
+	if (p->reconcile.has_lost_start)
+		return PRODUCERS_LATER; /* it must not join the ISR with this log */
 	if (p->sync.is_done || tells_all(p))
 		return PRODUCERS_KNOWN;
 	return p->sync.piece ? PRODUCERS_LATER : p->sync.next_id;

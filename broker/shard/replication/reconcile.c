@@ -202,6 +202,11 @@ bool reconcile_is_in_conflict(const struct partition *p)
 	return gather_facts(p).metadata->has_conflict;
 }
 
+bool reconcile_is_in_elr(const struct partition *p)
+{
+	return image_ids_has(&gather_facts(p).metadata->elr, p->replica.self);
+}
+
 bool reconcile_missed_tombstones(const struct partition *p, int64_t leaders)
 {
 	struct divergence_facts f = gather_facts(p);

@@ -35,3 +35,4 @@ bool reconcile_favour_follower(struct partition *, int32_t follower, int64_t bro
  * tell the follower whether these records are the partition's. */
 bool reconcile_needs_store(const struct partition *, int32_t follower, int32_t follower_epoch);
 bool reconcile_is_in_conflict(const struct partition *); /* until an operator chooses a log */
+bool reconcile_is_in_elr(const struct partition *);

@@ -1,0 +1,96 @@
+/* lost_start.c - see lost_start.h. */
+#include "broker/shard/replication/lost_start.h"
+
+#include "broker/log/dir_listing.h"
+#include "broker/log/format/small_file.h"
+#include "broker/shard/base/shard.h"
+#include "broker/shard/partition/log_change.h"
+#include "broker/shard/partition_open_priv.h"
+#include "common/base/log.h"
+
+struct forgetting {
+	struct log_change change;
+	struct env *env;
+	char path[PARTITION_PATH_MAX];
+};
+
+/* -1: there is no segment.  One that has lost only its .log is repaired (recover.c). */
+static int64_t find_first_base(const struct plog_names *names)
+{
+	for (int32_t i = 0; i < names->n; i++)
+		if (found_is(&names->v[i], ".log") ||
+		    plog_names_shows_lost_log(names, &names->v[i]))
+			return names->v[i].base;
+	return -1;
+}
+
+static bool has_exact_start(const struct open_job *j)
+{
+	return j->options.clean && j->found->is_checkpointed &&
+	       j->p->shard->broker->dirs->v[j->p->dir].has_checked_starts;
+}
+
+enum err lost_start_detect(struct open_job *j, const struct plog_names *names)
+{
+	struct partition *p = j->p;
+	int64_t first = find_first_base(names);
+	int64_t needed = i64_max(j->options.start_offset, j->remote_end);
+	bool is_new = has_exact_start(j) && first > needed;
+	enum err e;
+
+	p->reconcile.has_lost_start = names->has_lost_start || (is_new && j->has_other_replicas);
+	if (!is_new)
+		return ERR_OK;
+	if (!j->has_other_replicas) {
+		log_warn("partition", "the oldest segments are gone, and the log starts later",
+			 F_Z("partition", p->dir_name), F_I64("from", needed), F_I64("to", first));
+		return ERR_OK;
+	}
+	log_error("partition",
+		  "the oldest segments are gone: the replica fetches its log anew before it may "
+		  "lead. If no leader is left, see weir leaders elect --unclean",
+		  F_Z("partition", p->dir_name), F_I64("from", needed), F_I64("to", first));
+	e = small_file_write(j->job.home, j->path, LOST_START_FILE, "\n", 1);
+	return e == ERR_NOSPACE ? ERR_OK : e; /* a broker starts on any full disk */
+}
+
+static bool begin_forgetting(struct log_change *c)
+{
+	partition_path(c->p, CONTAINER_OF(c, struct forgetting, change)->path);
+	return true;
+}
+
+static enum err remove_file(struct log_change *c, struct plog *log)
+{
+	const struct forgetting *f = CONTAINER_OF(c, struct forgetting, change);
+	enum err e = small_file_remove(f->env, f->path, LOST_START_FILE);
+
+	(void)log;
+	return e ? e : f->env->files->sync_dir(f->env, f->path);
+}
+
+/* A file that stays only makes the next start report the replica again. */
+static void end_forgetting(struct log_change *c, enum err e)
+{
+	struct partition *p = c->p;
+
+	mem_free(CONTAINER_OF(c, struct forgetting, change));
+	p->reconcile.has_lost_start = p->reconcile.is_forgetting_start = false;
+	if (e && e != ERR_CLOSED && !plog_is_shortage(e))
+		partition_fail(p, e);
+}
+
+void lost_start_forget(struct partition *p)
+{
+	struct forgetting *f;
+
+	if (!p->reconcile.has_lost_start || p->reconcile.is_forgetting_start)
+		return;
+	p->reconcile.is_forgetting_start = true;
+	f = mem_alloc(sizeof(*f));
+	f->change = (struct log_change){ .begin = begin_forgetting,
+					 .work = remove_file,
+					 .end = end_forgetting };
+	f->env = p->shard->env;
+	log_change_submit(p, &f->change);
+}

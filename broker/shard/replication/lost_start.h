@@ -1,0 +1,19 @@
+/* lost_start.h - a replica whose oldest segments were removed while its broker was stopped.
+ *
+ * As a leader it would make the other replicas delete these records too.  So it reports the loss,
+ * and its fetches keep it out of the ISR (producer_sync.h).  Once a leader has agreed with its log
+ * and starts earlier, it fetches the log anew.  The file "lost-start" carries this over a restart.
+ *
+ * Only a clean stop leaves the evidence: retention deletes a segment before the new start is in a
+ * checkpoint. */
+#pragma once
+#include "common/base/base.h"
+
+struct open_job;
+struct partition;
+struct plog_names;
+
+/* In the job that opens the log.  Sets reconcile.has_lost_start. */
+must_check enum err lost_start_detect(struct open_job *, const struct plog_names *);
+/* The leader starts no earlier, or an operator has elected this replica.  A job ends the state. */
+void lost_start_forget(struct partition *);
