@@ -3,7 +3,7 @@
 #pragma once
 #include "common/env/env.h"
 
-/* *order_epoch is 0 without a file.  ERR_CORRUPT: the file holds no epoch, or fails its checksum. */
+/* *order_epoch is 0 without a file.  ERR_CORRUPT: it holds no epoch, or fails its checksum. */
 must_check enum err order_file_read(struct env *, const char *dir, int32_t *order_epoch);
 must_check enum err order_file_write(struct env *, const char *dir, int32_t order_epoch);
 /* For a damaged file: was it written for this order?  Returns what checked_file_compare does. */
