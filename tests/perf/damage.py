@@ -24,6 +24,8 @@ from run import line, middle, take_turns
 from weir_bench import Load
 
 BATCHES = {"64 KiB": Load(batch_size=65536), "1 KiB": Load(batch_size=1100)}
+# The default, 500 ms, is longer than a repair and would be all that is measured.
+SHORT_BACKOFF = ("-X", "fetch.error.backoff.ms=10")
 
 
 def fill_topic(c: Cluster, load: Load, brokers: list[int], mb: int) -> str:
@@ -81,7 +83,7 @@ def measure_repair(name: str, load: Load, mb: int, rounds: int) -> None:
         restart_cluster(c, flip_bit)
         offset, repairs = find_middle_batch(segment)[0], c.log_text(1).count("segment was repaired")
         began = time.monotonic()
-        expect_eq(consume_offsets(c, "-o", str(offset), "-c", "1"), [b"%d" % offset], "the damaged record's offset")
+        expect_eq(consume_offsets(c, "-o", str(offset), "-c", "1", *SHORT_BACKOFF), [b"%d" % offset], "the damaged record's offset")
         seconds = time.monotonic() - began
         expect_eq(c.log_text(1).count("segment was repaired"), repairs + 1, "repairs")
         return {"s": seconds / os.path.getsize(segment) * 1e9}
