@@ -403,17 +403,18 @@ static void remove_lowered_points(struct dir_writer *c)
 }
 
 /* Beside a clean-shutdown marker, the checksum says that no log starts above its row
- * (lost_start.h).  One of the two must go if that is not certain. */
+ * (lost_start.h).  One of the two must go if that is not certain.  The marker alone makes a start
+ * discard the .start files, which hold what a refused checkpoint lacks. */
 static void disown_inexact_starts(const struct dir_writer *c)
 {
 	const struct rows *r = &c->rows[LOG_START];
 	struct dirs *dirs = c->broker->dirs;
 
-	if ((r->written == r->digest && !c->has_inexact_starts) ||
-	    atomic_load(&dirs->v[c->dir].is_unsettled) || !dirs_check(dirs, c->dir))
+	if (atomic_load(&dirs->v[c->dir].is_unsettled) || !dirs_check(dirs, c->dir))
 		return;
-	if (small_file_remove(c->env, dirs->v[c->dir].path,
-			      CHECKPOINT_LOG_START CHECKED_FILE_SUFFIX))
+	if (r->written != r->digest ||
+	    (c->has_inexact_starts && small_file_remove(c->env, dirs->v[c->dir].path,
+							CHECKPOINT_LOG_START CHECKED_FILE_SUFFIX)))
 		dirs_unsettle(dirs, c->dir);
 }
 
