@@ -388,15 +388,32 @@ static void forget_topics(struct coord_share_job *job)
 			 job->kind == SHARE_JOB_DELETE_GROUP ? end_group : finish_job);
 }
 
-static void delete_partitions(struct coord_share_job *job)
+static void delete_partitions(struct coord_group *g, enum kerr e)
 {
-	send_operations(job, SHARE_STATE_DELETE, forget_topics);
+	if (e == KERR_NONE)
+		send_operations(share_of(g)->job, SHARE_STATE_DELETE, forget_topics);
+	else
+		finish_job(g, e);
+}
+
+/* A deposed coordinator may have read the epochs of its successor's state.  It cannot commit a
+ * write after that, so the record is written again. */
+static void confirm_deletion(struct coord_share_job *job)
+{
+	for (int32_t i = 0; i < job->n_items; i = find_topic_end(job, i)) {
+		struct share_group_entry *t =
+			share_group_find_topic(get_core(job), job->items[i].op.topic_id);
+
+		if (t && t->is_deleting && job->items[i].op.error == KERR_NONE)
+			share_group_begin_deletion(get_core(job), t);
+	}
+	coord_share_save(job->group, NULL, delete_partitions);
 }
 
 static void read_epochs(struct coord_group *g, enum kerr e)
 {
 	if (e == KERR_NONE)
-		send_operations(share_of(g)->job, SHARE_STATE_SUMMARIZE, delete_partitions);
+		send_operations(share_of(g)->job, SHARE_STATE_SUMMARIZE, confirm_deletion);
 	else
 		finish_job(g, e);
 }
