@@ -48,10 +48,12 @@ enum err mlog_open(struct env *env, const struct mlog_options *o, const struct m
 	l->gathered.cut = l->round.file_base = -1;
 	arena_init(&l->arena, 64 << 20);
 	arena_init(&l->state_arena, 1 << 20);
-	e = mlog_recover(env, o->dir, recovered, l, &found, why, cap);
+	e = quorum_state_look(env, o->dir, &l->state_file, &l->state_arena, &l->state, why, cap);
 	if (e == ERR_OK)
-		e = quorum_state_open(env, o->dir, &l->state_file, &l->state_arena, &l->state, why,
-				      cap);
+		e = mlog_recover(env, o->dir, l->state_file.synced_end, recovered, l, &found, why,
+				 cap);
+	if (e == ERR_OK && l->state != NULL)
+		e = quorum_state_settle(env, o->dir, &l->state_file, why, cap);
 	if (e == ERR_OK) {
 		if (l->n == 0)
 			l->start = l->end = found.end;

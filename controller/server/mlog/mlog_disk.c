@@ -24,7 +24,7 @@ struct listing {
 	bool is_cut; /* there are more */
 };
 struct recovery {
-	int64_t snapshot_epoch, log_end;
+	int64_t snapshot_epoch, log_end, synced_end;
 	bool is_replaced; /* the snapshot is of another history than the log: it was received */
 	bool only_looks;
 	struct env *env;
@@ -53,11 +53,12 @@ static enum err remove_temporary(struct env *, const char *dir);
 
 /* ---- reading back ---------------------------------------------------------------------------- */
 
-enum err mlog_recover(struct env *env, const char *dir, mlog_each *each, void *arg,
-		      struct mlog_found *found, char *why, size_t cap)
+enum err mlog_recover(struct env *env, const char *dir, int64_t synced_end, mlog_each *each,
+		      void *arg, struct mlog_found *found, char *why, size_t cap)
 {
 	struct recovery r = { .env = env, .dir = dir, .each = each, .arg = arg, .found = found };
 
+	r.synced_end = synced_end;
 	return read_all(&r, why, cap);
 }
 
@@ -271,7 +272,7 @@ static enum err read_log(struct recovery *r, int64_t base, bool is_last)
 	found->bytes += (int64_t)good;
 	found->last_file = base;
 	found->last_bytes = (int64_t)good;
-	if (is_last && !r->only_looks)
+	if (is_last && !r->only_looks && found->end >= r->synced_end)
 		e = settle(r, base, &c, good);
 out:
 	mem_free(c.at);

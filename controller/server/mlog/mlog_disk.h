@@ -54,8 +54,10 @@ struct mlog_found {
 /* Reads everything that is there, the snapshot first. */
 typedef void mlog_each(void *arg, const struct mlog_head *, const uint8_t *record,
 		       bool is_snapshot);
-must_check enum err mlog_recover(struct env *, const char *dir, mlog_each *, void *arg,
-				 struct mlog_found *, char *why, size_t cap);
+/* A log that ends before synced_end is damaged, not torn: its tail stays for the operator, and the
+ * caller must refuse it. */
+must_check enum err mlog_recover(struct env *, const char *dir, int64_t synced_end, mlog_each *,
+				 void *arg, struct mlog_found *, char *why, size_t cap);
 /* The same for a log that stays as it is: a torn tail is passed over, not cut. */
 must_check enum err mlog_look(struct env *, const char *dir, mlog_each *, void *arg,
 			      struct mlog_found *, char *why, size_t cap);

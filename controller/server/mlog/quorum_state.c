@@ -48,14 +48,11 @@ static int64_t read_synced_end(const uint8_t *slot, size_t n)
 	return (int64_t)load_be64(slot + at);
 }
 
-enum err quorum_state_open(struct env *env, const char *dir, struct quorum_state_file *f,
-			   struct arena *a, Weir__QuorumState **out, char *why, size_t cap)
+enum err quorum_state_settle(struct env *env, const char *dir, struct quorum_state_file *f,
+			     char *why, size_t cap)
 {
-	enum err e = quorum_state_look(env, dir, f, a, out, why, cap);
+	enum err e = settle(env, dir, f);
 
-	if (e != ERR_OK || *out == NULL)
-		return e;
-	e = settle(env, dir, f);
 	if (e != ERR_OK)
 		(void)snprintf(why, cap, "%s/quorum-state: cannot be made durable: %s", dir,
 			       err_text(e));

@@ -14,7 +14,7 @@
  * ends earlier has lost files.  synced_end follows every sync of the log, in that copy, and so may
  * lag after a power loss.  A log that ends before it has lost the end of its last file.
  *
- * quorum_state_open on the actor's thread before anything runs; quorum_state_write on a thread of
+ * quorum_state_look on the actor's thread before anything runs; quorum_state_write on a thread of
  * the io pool, one at a time, synced when it returns.  A failed write is final, as everywhere in
  * the metadata log. */
 #pragma once
@@ -34,14 +34,13 @@ struct quorum_state_file {
 	uint8_t state[QUORUM_STATE_MAX];
 };
 /* *out in memory of the arena; NULL when there is no such file, or none was ever written whole.
- * why: one sentence when it fails. */
-must_check enum err quorum_state_open(struct env *, const char *dir, struct quorum_state_file *,
-				      struct arena *, Weir__QuorumState **out, char *why,
-				      size_t cap);
-/* The same, and the file stays as it is. */
+ * why: one sentence when it fails.  The file stays as it is. */
 must_check enum err quorum_state_look(struct env *, const char *dir, struct quorum_state_file *,
 				      struct arena *, Weir__QuorumState **out, char *why,
 				      size_t cap);
+/* Makes a state that was read durable, before anything relies on it. */
+must_check enum err quorum_state_settle(struct env *, const char *dir, struct quorum_state_file *,
+					char *why, size_t cap);
 must_check enum err quorum_state_write(struct env *, const char *dir, struct quorum_state_file *,
 				       const uint8_t *packed, size_t n);
 /* The same state with another promise; without a state nothing is written. */

@@ -741,7 +741,7 @@ TEST(a_vote_that_was_told_is_never_forgotten)
 }
 
 /* Also at the end of a batch, and at a second start. */
-TEST(a_log_that_lost_synced_records_is_refused)
+TEST(a_log_that_lost_synced_records_is_refused_and_left_as_it_is)
 {
 	for (int64_t lost = 1, all = 1; lost <= all; lost++) {
 		struct mlogkit r;
@@ -762,6 +762,7 @@ TEST(a_log_that_lost_synced_records_is_refused)
 		file_put(f);
 		EXPECT_EQ(mlogkit_open(&r), ERR_CORRUPT);
 		EXPECT_EQ(mlogkit_open(&r), ERR_CORRUPT);
+		EXPECT_EQ(file_size(&r, 0), all - lost);
 		mlogkit_fini(&r);
 	}
 }
