@@ -84,6 +84,26 @@ enum err plog_may_follow(const struct plog *l, int64_t end, int64_t base, bool *
 	return e;
 }
 
+enum err plog_find_emptied(const struct plog *l, int64_t *from, int64_t *to)
+{
+	for (int32_t i = 0; i + 1 < l->n; i++) {
+		int64_t base = l->v[i].base, end = l->v[i + 1].base;
+		bool is_hole;
+		enum err e;
+
+		if (l->v[i].bytes > 0 || end <= i64_max(*to, l->start))
+			continue;
+		if ((e = plog_may_follow(l, base, end, &is_hole)))
+			return e;
+		if (!is_hole) {
+			*from = i64_max(base, l->start);
+			*to = end;
+			return ERR_OK;
+		}
+	}
+	return ERR_NOT_FOUND;
+}
+
 bool plog_was_compacted(const struct plog *l)
 {
 	return l->has_holes;

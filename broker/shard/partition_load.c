@@ -152,6 +152,7 @@ static enum err load(struct open_job *j, struct plog_names *names)
 		j->options.replay_from = i64_min(j->options.replay_from, j->options.recovery_point);
 	if ((e = plog_open(env, &j->options, &j->log, &j->recovery)) || (e = learn_epochs_again(j)))
 		return e;
+	scrubbing_note_emptied(j->p, j->log);
 	if (j->has_journal_gap && j->recovery.corrupt_offset < 0)
 		j->recovery.corrupt_offset = plog_end(j->log);
 	epoch_cache_truncate_end(&j->p->epochs, plog_end(j->log));

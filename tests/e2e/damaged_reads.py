@@ -427,6 +427,32 @@ def a_restart_forgets_no_damage_and_a_stale_hint_is_dropped():
 
 
 @test
+def an_emptied_segment_is_repaired_or_named_without_a_read():
+    def find_segment(broker, topic, i):
+        return sorted(pathlib.Path(c.log_dir(broker, topic)).glob("*.log"))[i]
+
+    with Cluster() as c:
+        for topic, policy in ("plain", "delete"), ("compacted", "compact"), ("everywhere", "delete"):
+            c.create(topic, [[1, 2, 3]], internal_segment_bytes=4096, cleanup_policy=policy)
+            p = producer(c)
+            for i in range(16):
+                send_ok(p, topic, b"x" * 900, key=b"%d" % i)
+        c.weir("local", "down")
+        emptied = [find_segment(2, "plain", 1), find_segment(2, "plain", 2), find_segment(2, "compacted", 1)]
+        for path in emptied:
+            os.truncate(path, 0)
+        for broker in 1, 2, 3:
+            find_segment(broker, "everywhere", 0).unlink()
+        c.weir("local", "up", check=False)
+        c.refresh()
+        expect("data at risk: no" not in check_health(c), "health is silent about damage that the start has seen")
+        wait_for(lambda: "everywhere-0: no replica has offsets 0 to" in check_health(c), 30, "health to name the damage")
+        wait_for(lambda: all(path.stat().st_size > 0 for path in emptied), 30, "the follower's repairs")
+        c.weir("topics", "trim", "everywhere", "--before", str(int(find_segment(1, "everywhere", 1).stem)), "--yes")
+        wait_for(lambda: "data at risk: no" in check_health(c), 30, "the damage to be gone")
+
+
+@test
 def a_move_between_log_directories_forgets_no_damage():
     with Cluster(brokers=1) as c:
         dirs = two_dirs(c)[1]

@@ -40,6 +40,11 @@ static void set_counted(struct damage_hint *h, bool is_counted)
 	h->is_counted = is_counted;
 }
 
+void damage_hint_count(struct partition *p)
+{
+	set_counted(get_hint(p), true);
+}
+
 /* Stops at the first invalid place. */
 static int parse_places(struct str rest, struct scrub_place v[SCRUB_PLACES_MAX])
 {

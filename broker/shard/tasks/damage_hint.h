@@ -11,6 +11,8 @@
 /* Blocks.  Fails only for lack of descriptors, and then gives no places. */
 must_check enum err damage_hint_load(struct partition *, const char *dir,
 				     struct scrub_place v[SCRUB_PLACES_MAX], int *n);
+/* The start has found damage in another way.  Health counts it before the first check. */
+void damage_hint_count(struct partition *);
 /* A job writes or removes the file if the places have changed. */
 void damage_hint_save(struct partition *);
 /* The file's text, which is empty without damage. */

@@ -145,8 +145,7 @@ int32_t disk_forecast_corrupt(const struct disk_forecast *o, char *first, size_t
 			      int64_t *n_mended)
 {
 	/* Damage from before the start counts at once; the first look comes seconds later. */
-	snprintf(first, cap, "%s",
-		 o->told.n > 0 ? o->told.first : "it found them before its restart");
+	snprintf(first, cap, "%s", o->told.n > 0 ? o->told.first : "it has started with them");
 	*n_mended = o->told.n_mended;
 	return i32_max(o->told.n, atomic_load(&o->broker->n_damaged_at_start));
 }

@@ -11,6 +11,7 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/tasks/damage_hint.h"
+#include "broker/log/holes.h"
 #include "broker/log/loan.h"
 #include "broker/log/read_check.h"
 #include "common/base/log.h"
@@ -316,8 +317,8 @@ static void describe_place(const struct partition *p, const struct scrub_place *
 		cause = "an I/O error prevents the repair of";
 		advice = "let another replica lead, and replace the disk";
 	} else if (v->is_hint) {
-		cause = "before its restart the broker found damage at";
-		advice = is_on(p->shard) ? "it is checking them again"
+		cause = "the broker has started with damage at";
+		advice = is_on(p->shard) ? "it is checking them"
 					 : "set log.scrub.bytes.per.second above 0 to check them";
 	}
 	snprintf(out, cap, "%s: %s offsets %" PRId64 " to %" PRId64 ": %s", p->dir_name, cause,
@@ -402,6 +403,17 @@ enum err scrubbing_load_hints(struct partition *p, const char *dir)
 
 	scrubbing_note(p, 0, INT64_MAX, v, n);
 	return e;
+}
+
+void scrubbing_note_emptied(struct partition *p, const struct plog *log)
+{
+	struct scrub_place place = { .is_hint = true };
+
+	/* After an error, a read or the scrubber finds the rest. */
+	while (plog_find_emptied(log, &place.from, &place.to) == ERR_OK) {
+		scrubbing_note(p, place.from, place.to, &place, 1);
+		damage_hint_count(p);
+	}
 }
 
 void scrubbing_free(struct partition *p)

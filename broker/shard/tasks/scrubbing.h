@@ -12,6 +12,7 @@
 #include "common/wire/kerr.h"
 
 struct partition;
+struct plog;
 struct plog_read;
 struct shard;
 
@@ -81,6 +82,8 @@ void scrubbing_note(struct partition *, int64_t from, int64_t to, const struct s
 		    int n);
 /* In the job that opens the log in `dir`: notes the places of damage_hint.h. */
 must_check enum err scrubbing_load_hints(struct partition *, const char *dir);
+/* In the same job: notes closed segments that have lost all their bytes. */
+void scrubbing_note_emptied(struct partition *, const struct plog *);
 bool scrubbing_is_lost(const struct partition *, int64_t from, int64_t to); /* as is known */
 /* Those in [from, to) could not be repaired, and take the state; lost ones stay lost. */
 void scrubbing_postpone(struct partition *, int64_t from, int64_t to,
