@@ -431,7 +431,7 @@ def an_emptied_segment_is_repaired_or_named_without_a_read():
     def find_segment(broker, topic, i):
         return sorted(pathlib.Path(c.log_dir(broker, topic)).glob("*.log"))[i]
 
-    with Cluster() as c:
+    with Cluster(conf={"log.retention.check.interval.ms": 500}) as c:
         for topic, policy in ("plain", "delete"), ("compacted", "compact"), ("everywhere", "delete"):
             c.create(topic, [[1, 2, 3]], internal_segment_bytes=4096, cleanup_policy=policy)
             p = producer(c)
@@ -450,6 +450,8 @@ def an_emptied_segment_is_repaired_or_named_without_a_read():
         wait_for(lambda: all(path.stat().st_size > 0 for path in emptied), 30, "the follower's repairs")
         c.weir("topics", "trim", "everywhere", "--before", str(int(find_segment(1, "everywhere", 1).stem)), "--yes")
         wait_for(lambda: "data at risk: no" in check_health(c), 30, "the damage to be gone")
+        for broker in 1, 2, 3:
+            wait_for(lambda b=broker: int(find_segment(b, "everywhere", 0).stem) > 0, 30, "the trimmed segment to be deleted")
 
 
 @test

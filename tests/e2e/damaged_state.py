@@ -15,6 +15,7 @@ from lib.disk import with_small_disk
 from lib.tier import Tiered, read_records, write_records
 
 from damaged_reads import EPOCH, flip, lead_with, start
+from logdirs import move, two_dirs
 
 
 def stop(c, *brokers):
@@ -272,6 +273,44 @@ def removed_oldest_segments_are_fetched_again_and_move_no_log_start():
             expect_eq(values(c, topic), sent[offset:], f"the records of {topic}")
         expect("the log starts later" in c.log_text(1), "the only replica gave no warning")
         expect_eq(list(Path(c.dir).rglob("lost-start")), [], "the files that are left")
+
+
+def expect_oldest_records_after_a_kill(c, sent):
+    c.kill(1)
+    start(c)
+    for topic, records in sent.items():
+        lead_with(c, topic, 1)
+        expect_eq(len(values(c, topic)), len(records), f"the records of {topic} on broker 1")
+
+
+@test
+def a_move_between_log_directories_forgets_no_removed_segment():
+    with Cluster() as c:
+        dirs = two_dirs(c)[1]
+        sent = write_segments(c, "t")
+        stop(c, 3, 2, 1)
+        source, target = dirs if Path(dirs[0], "t-0").exists() else reversed(dirs)
+        for path in Path(source, "t-0").glob(f"{0:020}.*"):
+            path.unlink()
+        start_alone(c, 1)
+        expect_eq(move(c, 1, target, "t", [0]), {0: 0}, "the errors of the move")
+        wait_for(Path(target, "t-0").exists, 30, "the move")
+        expect_oldest_records_after_a_kill(c, {"t": sent})
+
+
+@test
+def a_full_disk_forgets_no_removed_segment():
+    def story(c, disk):
+        sent = {topic: write_segments(c, topic) for topic in "abcdef"}  # more than the blocks that a start frees
+        stop(c, 3, 2, 1)
+        for topic in sent:
+            remove_oldest_segments(c, 1, topic)
+        disk.fill()
+        start_alone(c, 1)
+        disk.free()
+        expect_oldest_records_after_a_kill(c, sent)
+
+    with_small_disk(1, 48, story, conf={"log.dir.free.bytes.min": 4 << 20})
 
 
 @test

@@ -30,6 +30,12 @@ static bool has_exact_start(const struct open_job *j)
 	       j->p->shard->broker->dirs->v[j->p->dir].has_checked_starts;
 }
 
+/* The file is empty, so that a disk without a free block takes it. */
+enum err lost_start_write(struct env *env, const char *dir)
+{
+	return small_file_write(env, dir, LOST_START_FILE, "", 0);
+}
+
 enum err lost_start_detect(struct open_job *j, const struct plog_names *names)
 {
 	struct partition *p = j->p;
@@ -50,7 +56,7 @@ enum err lost_start_detect(struct open_job *j, const struct plog_names *names)
 		  "the oldest segments are gone: the replica fetches its log anew before it may "
 		  "lead. If no leader is left, see weir leaders elect --unclean",
 		  F_Z("partition", p->dir_name), F_I64("from", needed), F_I64("to", first));
-	e = small_file_write(j->job.home, j->path, LOST_START_FILE, "\n", 1);
+	e = lost_start_write(j->job.home, j->path);
 	return e == ERR_NOSPACE ? ERR_OK : e; /* a broker starts on any full disk */
 }
 

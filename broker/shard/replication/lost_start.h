@@ -9,11 +9,14 @@
 #pragma once
 #include "common/base/base.h"
 
+struct env;
 struct open_job;
 struct partition;
 struct plog_names;
 
 /* In the job that opens the log.  Sets reconcile.has_lost_start. */
 must_check enum err lost_start_detect(struct open_job *, const struct plog_names *);
+/* Blocks.  For a copy of the log in another directory. */
+must_check enum err lost_start_write(struct env *, const char *dir);
 /* The leader starts no earlier, or an operator has elected this replica.  A job ends the state. */
 void lost_start_forget(struct partition *);
