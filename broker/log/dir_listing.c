@@ -41,6 +41,7 @@ static void take_name(void *arg, const struct file_name *name)
 	names->has_holes |= plog_holes_is_name(name->name);
 	names->has_damage_hint |= strcmp(name->name, DAMAGE_HINT_FILE) == 0;
 	names->has_lost_start |= strcmp(name->name, LOST_START_FILE) == 0;
+	names->has_doubted_start |= strcmp(name->name, DOUBTED_START_FILE) == 0;
 	names->is_lowered |= plog_lowered_is_name(name->name);
 	names->has_epochs |= strcmp(name->name, EPOCH_FILE) == 0;
 	names->has_txn_checksums |= strcmp(name->name, TXN_CHECKSUMS_FILE) == 0;

@@ -5,6 +5,7 @@
 
 #define DAMAGE_HINT_FILE "damaged-offsets" /* broker/shard/tasks/damage_hint.h */
 #define LOST_START_FILE "lost-start"       /* broker/shard/replication/lost_start.h */
+#define DOUBTED_START_FILE "doubted-start" /* the same */
 
 struct found { /* <base><suffix> */
 	int64_t base;
@@ -18,7 +19,7 @@ struct plog_names {
 	bool was_syncing; /* the last process did not hear how its sync ended, or not well */
 	bool has_holes;
 	bool has_damage_hint;
-	bool has_lost_start;
+	bool has_lost_start, has_doubted_start;
 	bool is_lowered; /* see recovery_point.c */
 	bool has_epochs;
 	bool has_txn_checksums;

@@ -529,7 +529,7 @@ static bool is_unvouched(const struct open_job *j, enum replica_report_of *of)
 	if (j->p->state != PARTITION_OPEN)
 		return j->err != ERR_EXISTS;
 	*of = REPLICA_REPORT_DAMAGED;
-	if (j->p->reconcile.has_lost_start && j->has_other_replicas)
+	if (j->p->reconcile.is_loss_certain && j->has_other_replicas)
 		return true;
 	*of = r->bytes_quarantined > 0 ? REPLICA_REPORT_DAMAGED : REPLICA_REPORT_SHORT;
 	if (r->corrupt_offset >= 0)

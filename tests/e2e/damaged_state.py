@@ -283,6 +283,44 @@ def expect_oldest_records_after_a_kill(c, sent):
         expect_eq(len(values(c, topic)), len(records), f"the records of {topic} on broker 1")
 
 
+def wait_for_checkpoints(c, broker, topic):
+    root = Path(c.log_dir(broker, topic)).parent
+    rows = root / "replication-offset-checkpoint"
+    wait_for(lambda: rows.exists() and f"\n{topic} 0 " in rows.read_text() and (root / "log-start-offset-checkpoint.crc").exists(),
+             30, f"the checkpoints of broker {broker}")
+
+
+@test
+def segments_that_were_removed_after_a_kill_are_fetched_again():
+    with Cluster(conf={"replica.high.watermark.checkpoint.interval.ms": 100}) as c:
+        sent = write_segments(c, "t")
+        wait_for_checkpoints(c, 1, "t")
+        c.kill(1)
+        c.wait_isr("t", [2, 3])
+        stop(c, 3, 2)
+        remove_oldest_segments(c, 1, "t", 2)
+        start_alone(c, 1)
+        stop(c, 1)  # the checkpoint has the later start from here on
+        start_alone(c, 1)
+        expect_oldest_records_after_a_kill(c, {"t": sent})
+        expect_eq(list(Path(c.dir).rglob("doubted-start")), [], "the files that are left")
+
+
+@test
+def a_log_start_that_a_crash_kept_from_all_checkpoints_needs_no_unclean_election():
+    with Cluster(conf={"replica.high.watermark.checkpoint.interval.ms": 100}) as c:
+        sent = write_segments(c, "t")
+        for broker in 3, 2, 1:
+            wait_for_checkpoints(c, broker, "t")
+        for broker in 3, 2, 1:
+            c.kill(broker)
+            offset = remove_oldest_segments(c, broker, "t")  # as retention does
+        start(c)
+        c.wait_isr("t", [1, 2, 3])
+        expect_eq(values(c, "t"), sent[offset:], "the records")
+        expect_eq(list(Path(c.dir).rglob("*-delete")), [], "the logs that were fetched anew")
+
+
 @test
 def a_move_between_log_directories_forgets_no_removed_segment():
     with Cluster() as c:

@@ -70,7 +70,7 @@ struct reconcile { /* owned by reconcile.c; zeroed at first */
 	int32_t unsupported_epoch;   /* in it, the controller was too old for a report; 0: none */
 	int32_t logged_epoch;        /* the refusal to truncate was logged in it */
 	int32_t offered_in_epoch, offered_epoch; /* reconcile_offer_log */
-	bool has_lost_start, is_forgetting_start; /* lost_start.h */
+	bool has_lost_start, is_loss_certain, is_forgetting_start; /* lost_start.h */
 	struct reconcile_call *call; /* in flight, or NULL */
 };
 

@@ -24,39 +24,68 @@ static int64_t find_first_base(const struct plog_names *names)
 	return -1;
 }
 
-static bool has_exact_start(const struct open_job *j)
+/* The log starts here or earlier, as far as the broker has recorded it.  INT64_MAX: unknown. */
+static int64_t find_recorded_start(const struct open_job *j, const struct plog_names *names)
 {
-	return j->options.clean && j->found->is_checkpointed &&
-	       j->p->shard->broker->dirs->v[j->p->dir].has_checked_starts;
+	int64_t start = i64_max(j->options.start_offset, j->remote_end);
+	const struct found *marker = plog_names_last(names, ".start", INT64_MAX);
+
+	if (!j->found || j->left != LEFT_OURS || !j->found->is_checkpointed ||
+	    !j->p->shard->broker->dirs->v[j->p->dir].has_checked_starts)
+		return INT64_MAX;
+	return marker && !j->options.clean ? i64_max(start, marker->base) : start;
+}
+
+/* Retention renames a segment, and unlinks it later. */
+static bool has_expired_segment(const struct plog_names *names, int64_t from, int64_t to)
+{
+	const struct found *last = plog_names_last(names, ".log.deleted", to - 1);
+
+	return last && last->base >= from;
 }
 
 /* The file is empty, so that a disk without a free block takes it. */
-enum err lost_start_write(struct env *env, const char *dir)
+enum err lost_start_write(struct env *env, const char *dir, bool is_certain)
 {
-	return small_file_write(env, dir, LOST_START_FILE, "", 0);
+	return small_file_write(env, dir, is_certain ? LOST_START_FILE : DOUBTED_START_FILE, "", 0);
+}
+
+static void report_gap(const struct open_job *j, int64_t from, int64_t to)
+{
+	const char *name = j->p->dir_name;
+
+	if (!j->has_other_replicas)
+		log_warn("partition", "the oldest segments are gone, and the log starts later",
+			 F_Z("partition", name), F_I64("from", from), F_I64("to", to));
+	else if (!j->options.clean)
+		log_warn("partition",
+			 "the log starts later than its checkpoint: if a leader has the older "
+			 "records, the replica fetches its log anew",
+			 F_Z("partition", name), F_I64("from", from), F_I64("to", to));
+	else
+		log_error(
+			"partition",
+			"the oldest segments are gone: the replica fetches its log anew before it "
+			"may lead. If no leader is left, see weir leaders elect --unclean",
+			F_Z("partition", name), F_I64("from", from), F_I64("to", to));
 }
 
 enum err lost_start_detect(struct open_job *j, const struct plog_names *names)
 {
 	struct partition *p = j->p;
-	int64_t first = find_first_base(names);
-	int64_t needed = i64_max(j->options.start_offset, j->remote_end);
-	bool is_new = has_exact_start(j) && first > needed;
+	int64_t first = find_first_base(names), recorded = find_recorded_start(j, names);
 	enum err e;
 
-	p->reconcile.has_lost_start = names->has_lost_start || (is_new && j->has_other_replicas);
-	if (!is_new)
+	p->reconcile.has_lost_start = names->has_lost_start || names->has_doubted_start;
+	p->reconcile.is_loss_certain = names->has_lost_start;
+	if (first <= recorded || (!j->options.clean && has_expired_segment(names, recorded, first)))
 		return ERR_OK;
-	if (!j->has_other_replicas) {
-		log_warn("partition", "the oldest segments are gone, and the log starts later",
-			 F_Z("partition", p->dir_name), F_I64("from", needed), F_I64("to", first));
+	report_gap(j, recorded, first);
+	if (!j->has_other_replicas)
 		return ERR_OK;
-	}
-	log_error("partition",
-		  "the oldest segments are gone: the replica fetches its log anew before it may "
-		  "lead. If no leader is left, see weir leaders elect --unclean",
-		  F_Z("partition", p->dir_name), F_I64("from", needed), F_I64("to", first));
-	e = lost_start_write(j->job.home, j->path);
+	p->reconcile.has_lost_start = true;
+	p->reconcile.is_loss_certain |= j->options.clean;
+	e = lost_start_write(j->job.home, j->path, p->reconcile.is_loss_certain);
 	return e == ERR_NOSPACE ? ERR_OK : e; /* a broker starts on any full disk */
 }
 
@@ -72,6 +101,8 @@ static enum err remove_file(struct log_change *c, struct plog *log)
 	enum err e = small_file_remove(f->env, f->path, LOST_START_FILE);
 
 	(void)log;
+	if (!e)
+		e = small_file_remove(f->env, f->path, DOUBTED_START_FILE);
 	return e ? e : f->env->files->sync_dir(f->env, f->path);
 }
 

@@ -4,8 +4,9 @@
  * and its fetches keep it out of the ISR (producer_sync.h).  Once a leader has agreed with its log
  * and starts earlier, it fetches the log anew.  The file "lost-start" carries this over a restart.
  *
- * Only a clean stop leaves the evidence: retention deletes a segment before the new start is in a
- * checkpoint. */
+ * Only a clean stop makes the loss certain: retention deletes a segment just before the new start
+ * is in a checkpoint.  After a crash the replica reports nothing until a leader starts earlier, or
+ * one power failure could leave no replica eligible.  Its file is then "doubted-start". */
 #pragma once
 #include "common/base/base.h"
 
@@ -17,6 +18,6 @@ struct plog_names;
 /* In the job that opens the log.  Sets reconcile.has_lost_start. */
 must_check enum err lost_start_detect(struct open_job *, const struct plog_names *);
 /* Blocks.  For a copy of the log in another directory. */
-must_check enum err lost_start_write(struct env *, const char *dir);
+must_check enum err lost_start_write(struct env *, const char *dir, bool is_certain);
 /* The leader starts no earlier, or an operator has elected this replica.  A job ends the state. */
 void lost_start_forget(struct partition *);

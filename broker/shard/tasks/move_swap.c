@@ -35,7 +35,7 @@ struct move_swap {
 	int64_t start;
 	int32_t done_order;
 	struct producers_copy *producers;
-	bool has_lost_start;
+	bool has_lost_start, is_loss_certain;
 	bool has_target_failed, has_source_failed;
 	bool is_original_left; /* there was no space to rename it */
 	char retired[LOGDIR_NAME_MAX];
@@ -61,7 +61,7 @@ static enum err complete_copy(struct future_log *f, const struct move_swap *s)
 	if (!e)
 		e = damage_hint_write(f->env, f->path, s->damage_hint);
 	if (!e && s->has_lost_start)
-		e = lost_start_write(f->env, f->path);
+		e = lost_start_write(f->env, f->path, s->is_loss_certain);
 	if (!e)
 		e = producers_copy_write(f->env, s->producers);
 	return e ? e : partition_meta_place(f->env, f->path, f->topic_id, dirs_placement(s->dirs));
@@ -156,6 +156,7 @@ static struct move_swap *copy_state(const struct move *m)
 	s->start = plog_start(p->log);
 	s->done_order = p->copy.done_order;
 	s->has_lost_start = p->reconcile.has_lost_start;
+	s->is_loss_certain = p->reconcile.is_loss_certain;
 	s->producers = producers_copy(p, m->end);
 	producers_copy_add_aborts(s->producers, p, m->future.log);
 	snprintf(s->producers->dir, sizeof(s->producers->dir), "%s/%s", s->dirs->v[m->dir].path,
