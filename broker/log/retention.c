@@ -252,12 +252,13 @@ int32_t plog_count_segments_below(const struct plog *l, int64_t offset)
 	return offset >= l->end ? l->n : plog_segment_of(l, i64_max(offset, l->start));
 }
 
-struct plog_purge *plog_purge_begin(struct plog *l, int64_t now_ms)
+struct plog_purge *plog_purge_begin(struct plog *l, int64_t now_ms, int64_t saved_start)
 {
 	struct plog_purge *purge;
 	int32_t n = 0;
 
-	while (n < l->n_doomed && l->doomed[n].unlink_at_ms <= now_ms)
+	while (n < l->n_doomed && l->doomed[n].unlink_at_ms <= now_ms &&
+	       (l->doomed[n].base < saved_start || saved_start >= l->start))
 		n++;
 	if (n == 0)
 		return NULL;

@@ -36,6 +36,8 @@ bool plog_expires(struct plog *, int64_t bound, int64_t now_ms);
 
 /* Only the work blocks, and it does not use the log.  No plog_retain may run before the end. */
 struct plog_purge;
-struct plog_purge *plog_purge_begin(struct plog *, int64_t now_ms); /* NULL: none is due */
+/* NULL: none is due.  Segments from `saved_start` on stay while that is below the log start: after
+ * a crash they show that retention has moved it. */
+struct plog_purge *plog_purge_begin(struct plog *, int64_t now_ms, int64_t saved_start);
 void plog_purge_work(struct plog_purge *);
 void plog_purge_end(struct plog *, struct plog_purge *);

@@ -36,7 +36,7 @@ static int64_t find_recorded_start(const struct open_job *j, const struct plog_n
 	return marker && !j->options.clean ? i64_max(start, marker->base) : start;
 }
 
-/* Retention renames a segment, and unlinks it later. */
+/* Retention renames a segment, and unlinks it once the new start is recorded. */
 static bool has_expired_segment(const struct plog_names *names, int64_t from, int64_t to)
 {
 	const struct found *last = plog_names_last(names, ".log.deleted", to - 1);

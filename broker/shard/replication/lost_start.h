@@ -4,9 +4,9 @@
  * and its fetches keep it out of the ISR (producer_sync.h).  Once a leader has agreed with its log
  * and starts earlier, it fetches the log anew.  The file "lost-start" carries this over a restart.
  *
- * Only a clean stop makes the loss certain: retention deletes a segment just before the new start
- * is in a checkpoint.  After a crash the replica reports nothing until a leader starts earlier, or
- * one power failure could leave no replica eligible.  Its file is then "doubted-start". */
+ * Only a clean stop makes the loss certain: a full disk can keep retention from recording the new
+ * start.  After a crash the replica reports nothing until a leader starts earlier, or one power
+ * failure could leave no replica eligible.  Its file is then "doubted-start". */
 #pragma once
 #include "common/base/base.h"
 

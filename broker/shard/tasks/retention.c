@@ -71,7 +71,8 @@ static void release_files(struct partition *p)
 {
 	bool is_urgent = trash_is_urgent(p->shard->broker, p->dir);
 	struct plog_purge *purge =
-		plog_purge_begin(p->log, is_urgent ? INT64_MAX : env_wall_ms(p->shard->env));
+		plog_purge_begin(p->log, is_urgent ? INT64_MAX : env_wall_ms(p->shard->env),
+				 p->durable_start.offset);
 	struct purge_job *j;
 
 	plog_close_unused(p->log);

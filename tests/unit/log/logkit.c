@@ -354,7 +354,7 @@ enum err kit_retain(struct plog *l, int64_t bound, int64_t now_ms, int32_t *n_se
 
 void kit_purge(struct plog *l, int64_t now_ms)
 {
-	struct plog_purge *purge = plog_purge_begin(l, now_ms);
+	struct plog_purge *purge = plog_purge_begin(l, now_ms, INT64_MAX);
 
 	if (!purge)
 		return;
