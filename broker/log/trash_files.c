@@ -3,16 +3,34 @@
 
 #include "broker/log/format/epoch_file.h"
 #include "broker/log/dir_listing.h"
+#include "broker/log/holes.h"
 #include "broker/log/state.h"
 
+#include <stdio.h>
+
 #define COPY_BYTES (256 << 10)
+
+/* Without this file, the gaps that Kafka's compaction left between segments would pass for loss. */
+static enum err link_adoption(const struct plog *l, int64_t from, const char *dir)
+{
+	char old[SEGMENT_PATH_MAX], new[SEGMENT_PATH_MAX];
+	struct env *env = l->home.env;
+	int64_t adopted = 0;
+	enum err e = plog_has_holes(l) ? holes_adopted(env, l->dir, &adopted) : ERR_OK;
+
+	if (e || adopted <= from)
+		return e;
+	snprintf(old, sizeof(old), "%s/" HOLES_FILE, l->dir);
+	snprintf(new, sizeof(new), "%s/" HOLES_FILE, dir);
+	return uuid_is_zero(file_id(env, new)) ? env->files->link(env, old, new) : ERR_OK;
+}
 
 enum err trash_files_link(const struct plog *l, int64_t from, int64_t to, const char *dir)
 {
 	struct env *env = l->home.env;
 	char old[SEGMENT_PATH_MAX], new[SEGMENT_PATH_MAX];
 	struct uuid linked;
-	enum err e = env->files->link ? ERR_OK : ERR_UNSUPPORTED;
+	enum err e = env->files->link ? link_adoption(l, from, dir) : ERR_UNSUPPORTED;
 
 	for (int32_t i = plog_segment_of(l, from); !e && i < l->n && l->v[i].base < to; i++) {
 		if (l->v[i].bytes == 0)
@@ -60,12 +78,12 @@ static enum err copy_bytes(struct file *from, int64_t at, int64_t end,
 	return e;
 }
 
-/* The copy is named after *next even where compaction has removed that offset: a segment must
+/* The copy is named after c->next even where compaction has removed that offset: a segment must
  * begin where the one before it ends (holes.c). */
 static enum err copy_segment(const struct segment_home *from, int64_t base, int64_t bytes,
-			     const char *to_dir, int64_t *next, int64_t end)
+			     const char *to_dir, struct trash_cursor *c, int64_t end)
 {
-	int64_t first = -1, last = 0, new_base = *next;
+	int64_t first = -1, last = 0, new_base = c->next;
 	enum log_walk_state state;
 	struct file *file;
 	struct log_walk hop;
@@ -75,13 +93,14 @@ static enum err copy_segment(const struct segment_home *from, int64_t base, int6
 		return e;
 	log_walk_init(&hop, file, 0, bytes, base);
 	while ((state = log_walk_next(&hop)) == LOG_WALK_BATCH && hop.batch.base_offset < end) {
-		if (batch_last_offset(&hop.batch) < *next)
+		if (batch_last_offset(&hop.batch) < c->next)
 			continue;
 		first = first < 0 ? hop.at : first;
 		last = hop.next;
 		new_base = i64_min(new_base, hop.batch.base_offset);
-		*next = batch_last_offset(&hop.batch) + 1;
+		c->next = batch_last_offset(&hop.batch) + 1;
 	}
+	c->checked = i64_max(c->checked, i64_max(c->next, state == LOG_WALK_BATCH ? end : 0));
 	if (state == LOG_WALK_FAILED)
 		e = hop.err;
 	else if (first >= 0)
@@ -94,22 +113,36 @@ static enum err copy_segment(const struct segment_home *from, int64_t base, int6
 enum err trash_files_keep_tail(const struct plog *l, int64_t from, const char *dir)
 {
 	int32_t i = plog_segment_of(l, from);
-	enum err e = copy_segment(&l->home, l->v[i].base, l->v[i].bytes, dir, &from, l->end);
+	struct trash_cursor c = { from, from, INT64_MAX };
+	enum err e = copy_segment(&l->home, l->v[i].base, l->v[i].bytes, dir, &c, l->end);
 
 	return e || i + 1 == l->n ? e : trash_files_link(l, l->v[i + 1].base, l->end, dir);
 }
 
-enum err trash_files_copy(struct env *env, const char *from_dir, const char *to_dir, int64_t *next,
-			  int64_t end)
+/* Compaction leaves holes only within segments (holes.c), so a gap before `offset` is a loss. */
+static void check_reach(struct trash_cursor *c, int64_t adopted, int64_t offset)
+{
+	if (c->checked < offset && holes_is_whole(adopted, c->checked, offset))
+		c->damaged_from = i64_min(c->damaged_from, c->checked);
+	c->checked = i64_max(c->checked, offset);
+}
+
+enum err trash_files_copy(struct env *env, const char *from_dir, const char *to_dir,
+			  struct trash_cursor *c, int64_t end)
 {
 	struct segment_home from = { .env = env, .dir = from_dir };
 	struct plog_names names = { 0 };
-	enum err e = plog_names_read(env, from_dir, &names);
+	int64_t adopted;
+	enum err e = holes_adopted(env, from_dir, &adopted);
 
-	for (int32_t i = 0; !e && i < names.n; i++)
-		if (found_is(&names.v[i], ".log"))
-			e = copy_segment(&from, names.v[i].base, names.v[i].bytes, to_dir, next,
-					 end);
+	e = e ? e : plog_names_read(env, from_dir, &names);
+	for (int32_t i = 0; !e && i < names.n; i++) {
+		if (!found_is(&names.v[i], ".log"))
+			continue;
+		check_reach(c, adopted, i64_min(names.v[i].base, end));
+		e = copy_segment(&from, names.v[i].base, names.v[i].bytes, to_dir, c, end);
+	}
+	check_reach(c, adopted, end);
 	plog_names_free(&names);
 	return e;
 }

@@ -11,9 +11,15 @@ must_check enum err trash_files_link(const struct plog *, int64_t from, int64_t 
 /* The same from `from` to the log's end, before a truncation: the segment that will be cut is
  * copied. */
 must_check enum err trash_files_keep_tail(const struct plog *, int64_t from, const char *dir);
-/* Copies the batches with offsets of [*next, end) into new segments of to_dir; advances *next. */
+
+struct trash_cursor {
+	int64_t next;         /* the offset after the last batch that was copied */
+	int64_t checked;      /* at least `next`: offsets between the two were compacted, or lost */
+	int64_t damaged_from; /* the first offset that was lost; INT64_MAX: none */
+};
+/* Copies the batches from the cursor up to `end` into new segments of to_dir, and advances it. */
 must_check enum err trash_files_copy(struct env *, const char *from_dir, const char *to_dir,
-				     int64_t *next, int64_t end);
+				     struct trash_cursor *, int64_t end);
 
 struct trash_extent {
 	int64_t start, end;

@@ -6,9 +6,10 @@ import os
 import shutil
 import subprocess
 import sys
+from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from backup import commit, committed
+from backup import commit, committed, read
 from confluent_kafka import Consumer, TopicPartition
 from disks import with_small_disk
 from lib.clients import producer, read_all, send_ok, values
@@ -240,6 +241,108 @@ def trimmed_records_come_back_at_their_offsets_from_any_replica():
         expect_eq(values(c, "t"), written[25:], "the topic itself")
         expect_eq(c.weir("trash", "purge", "t", "--yes", check=False).returncode, PARTLY, "a purge with a broker down")
         expect_eq(entries(c, 2) + entries(c, 3), [], "entries")
+
+
+def trim_and_list_segments(c, topic, policy):
+    """Trims nine records in three segments.  Returns the records, and each broker's files in the trash."""
+    before = {broker: set(entries(c, broker)) for broker in c.brokers}
+    c.create(topic, [list(c.brokers)], internal_segment_bytes=2000, cleanup_policy=policy)
+    p, written = producer(c, linger_ms=0), [b"%d" % i * 500 for i in range(9)]
+    for value in written:
+        send_ok(p, topic, value, key=value[:1])
+    c.weir("topics", "trim", topic, "--before", "latest", "--yes")
+    wait_for(lambda: [i["brokers"] for i in items(c, topic)] == [list(c.brokers)], 30, "the entries")
+    return list(enumerate(written)), {broker: sorted(Path(*set(entries(c, broker)) - old).glob("*.log"))
+                                      for broker, old in before.items()}
+
+
+def damage(path, change):
+    """Replaces the file, which the log may share."""
+    content = path.read_bytes()
+    path.unlink()
+    if change:
+        path.write_bytes(change(content))
+
+
+def keep_first_batch(content):
+    return content[:12 + int.from_bytes(content[8:12], "big")]
+
+
+def flip_last_byte(content):
+    return content[:-1] + bytes([content[-1] ^ 1])
+
+
+@test
+def a_damaged_entry_gives_way_to_that_of_another_broker():
+    with Cluster(conf=OFTEN) as c:
+        for topic, policy in ("plain", "delete"), ("table", "compact,delete"):
+            written, segments = trim_and_list_segments(c, topic, policy)
+            damage(segments[1][1], None)
+            damage(segments[2][0], flip_last_byte)
+            said = c.weir("trash", "restore", topic, "--as", f"{topic}-back").stderr
+            expect("damaged in the trash of broker 1" in said, f"the warning: {said}")
+            expect_eq(records(c, f"{topic}-back"), written, "the records")
+            c.wait_isr(f"{topic}-back", [1, 2, 3])
+            wait_for(lambda back=f"{topic}-back": len({c.log_bytes(b, back) for b in c.brokers}) == 1, 30, "equal replicas")
+        expect_eq([path for b in c.brokers for path in entries(c, b, "__restore-*")], [], "leftovers")
+
+
+@test
+def records_that_a_compacted_entry_has_lost_do_not_pass_for_holes():
+    with Cluster(1, conf=OFTEN) as c:
+        for n, (place, change) in enumerate((place, change) for place in range(3)
+                                            for change in (None, keep_first_batch, flip_last_byte)):
+            written, segments = trim_and_list_segments(c, f"t{n}", "compact,delete")
+            damage(segments[1][place], change)
+            for _ in range(2):    # the second attempt finds the copy of the first
+                refused(c, UNSAFE, "is damaged in the trash", "trash", "restore", f"t{n}", "--as", f"back{n}")
+            c.weir("trash", "restore", f"t{n}", "--as", f"back{n}", "--accept-loss")
+            expect(set(written[:3 * place]) <= set(records(c, f"back{n}")) < set(written), "the records that are left")
+
+
+@test
+def holes_of_compaction_are_not_damage():
+    with Cluster(1, conf={**OFTEN, "log.cleaner.backoff.ms": 100}) as c:
+        c.create("t", rf=1, internal_segment_bytes=2000, cleanup_policy="compact,delete", min_cleanable_dirty_ratio=0.01)
+        p = producer(c, linger_ms=0)
+        for i in range(31):
+            send_ok(p, "t", b"." * 500, key=b"%d" % (0 if i % 7 else i + 1))
+        wait_for(lambda: len(read(c, "t")) <= 7, 30, "compaction")
+        kept = read(c, "t")
+        for end in 3, 8, 12, 13, 23, 28:
+            c.weir("topics", "trim", "t", "--before", str(end), "--yes")
+            c.weir("trash", "restore", "t", "--as", f"back{end}")
+            expect_eq(read(c, f"back{end}"), [r for r in kept if r[0] < end], "the records")
+
+
+@test
+def gaps_between_segments_that_kafka_has_compacted_are_not_damage():
+    with Cluster(1, conf=OFTEN) as c:
+        c.create("t", rf=1, internal_segment_bytes=2000, cleanup_policy="compact,delete", min_compaction_lag_ms=3600000)
+        p = producer(c, linger_ms=0)
+        for i in range(9):
+            send_ok(p, "t", b"." * 500, key=b"%d" % i)
+        kept, log = [r for r in records(c, "t") if r[0] not in range(3, 6)], Path(c.log_dir(1, "t"))
+        c.weir("local", "down")
+        for path in log.glob(f"{3:020}.*"):
+            path.unlink()
+        (log / "has-holes").write_text("6\n")    # as an adoption leaves it
+        restart_all(c)
+        c.wait_leader("t")
+        c.weir("topics", "trim", "t", "--before", "latest", "--yes")
+        c.weir("trash", "restore", "t", "--as", "back")
+        expect_eq(records(c, "back"), kept, "the records")
+
+
+@test
+def a_damaged_manifest_leaves_the_entries_of_other_brokers():
+    with Cluster(2, conf=OFTEN) as c:
+        written, segments = trim_and_list_segments(c, "t", "delete")
+        damage(segments[1][0].with_name("trash-manifest"), flip_last_byte)
+        c.restart(1)
+        c.wait_isr("t", [1, 2])
+        expect_eq(c.json("trash", "restore", "t", "--as", "back")["items"][0]["brokers"], [2], "the source")
+        expect_eq(records(c, "back"), written, "the records")
 
 
 @test

@@ -40,28 +40,38 @@ bool trash_stage_copies(const Weir__TrashEntry *e)
 	       !logdir_is_stray(e->directory);
 }
 
+static void note_damage(Weir__TrashEntry *staged, int64_t offset)
+{
+	if (!staged->has_damaged_from || offset < staged->damaged_from)
+		staged->damaged_from = offset;
+	staged->has_damaged_from = true;
+}
+
 /* The sources share files with the log that they come from, so they are never written to. */
 static enum err copy_sources(struct env *env, const struct trash_source *v, size_t n,
 			     const char *path, Weir__TrashEntry *staged)
 {
-	int64_t next = v[0].entry->start;
+	struct trash_cursor c = { v[0].entry->start, v[0].entry->start, INT64_MAX };
 	char from[SMALL_PATH_MAX];
 	enum err e = env->files->mkdir(env, path);
 
-	staged->start = next;
+	staged->start = c.next;
 	staged->recovery_point = 0;
 	staged->high_watermark = v[n - 1].entry->end;
 	for (size_t i = 0; !e && i < n; i++) {
 		snprintf(from, sizeof(from), "%s/%s", v[i].root, v[i].entry->directory);
 		staged->compacted |= v[i].entry->compacted;
 		staged->epoch = i32_max(staged->epoch, v[i].entry->epoch);
-		e = trash_files_copy(env, from, path, &next, v[i].entry->end);
+		e = trash_files_copy(env, from, path, &c, v[i].entry->end);
 	}
+	staged->end = c.next;
+	if (c.damaged_from < INT64_MAX)
+		note_damage(staged, c.damaged_from);
 	return e;
 }
 
 /* As a start after a crash does: the entry was not flushed when it was removed. */
-static enum err recover_log(struct env *env, const char *path, const char *live_root,
+static enum err recover_log(struct env *env, const char *path, const char *live_root, bool is_copy,
 			    Weir__TrashEntry *staged)
 {
 	struct plog_options options = { .dir = path,
@@ -78,6 +88,8 @@ static enum err recover_log(struct env *env, const char *path, const char *live_
 
 	if (e)
 		return e;
+	if (is_copy && plog_end(log) < staged->end)
+		note_damage(staged, plog_end(log));
 	staged->start = plog_start(log);
 	staged->end = plog_end(log);
 	staged->recovery_point = i64_min(staged->recovery_point, staged->end);
@@ -160,7 +172,7 @@ enum err trash_stage(struct env *env, const struct trash_source *v, size_t n, st
 	if (is_copy)
 		e = copy_sources(env, v, n, path, &staged);
 	staged.has_compacted = true;
-	if (!e && !(e = recover_log(env, path, is_log_start ? last->root : NULL, &staged)))
+	if (!e && !(e = recover_log(env, path, is_log_start ? last->root : NULL, is_copy, &staged)))
 		e = finish_stage(env, last->root, path, is_copy, topic_id, &staged);
 	if (e && is_copy && logdir_remove(env, last->root, copy))
 		log_warn("trash", "an incomplete copy stays until the next start",

@@ -188,6 +188,7 @@ static struct trash_holder holder_of(struct arena *mem, const struct trash_copy 
 				  .start = c->entry->start,
 				  .end = c->entry->end,
 				  .cut = INT64_MAX,
+				  .damaged_from = -1,
 				  .end_min = c->entry->end };
 
 	h.directories[0] = c->entry->directory;

@@ -39,6 +39,9 @@ struct trash_holder {
 	int64_t cut; /* from here on, groups may have read other records than its own */
 	int64_t open_from; /* once staged: its first open transaction; -1: none */
 	int64_t end_min; /* a staged log that ends below this has lost records */
+	/* Once staged: the first offset that its files lacked, or -1; and the copy's directory. */
+	int64_t damaged_from;
+	char *staged;
 };
 struct trash_partition_plan {
 	struct trash_holder holders[IMAGE_REPLICAS_MAX]; /* the longest log first */

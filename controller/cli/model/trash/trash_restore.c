@@ -187,13 +187,14 @@ static struct trash_holder *find_holder(const struct restore *r, int32_t partiti
 	return NULL;
 }
 
-static Weir__TrashRequest build_staging(const struct restore *r, int32_t broker, int32_t from)
+static Weir__TrashRequest build_staging(const struct restore *r, int32_t broker, int32_t from,
+					int32_t count)
 {
 	Weir__TrashRequest request = WEIR__TRASH_REQUEST__INIT;
 	struct trash_holder *h;
 
 	request.stage = arena_must(&r->cli->mem, sizeof(*request.stage) * AT_A_TIME);
-	for (int32_t p = from; p < from + AT_A_TIME; p++) {
+	for (int32_t p = from; p < from + count; p++) {
 		Weir__TrashStage *m;
 
 		if (!(h = find_holder(r, p, broker)))
@@ -209,7 +210,7 @@ static Weir__TrashRequest build_staging(const struct restore *r, int32_t broker,
 }
 
 /* Afterwards the holders have the offsets that their brokers really have; end -1: nothing. */
-static int stage_partitions(const struct restore *r, int32_t from)
+static int stage_partitions(const struct restore *r, int32_t from, int32_t count)
 {
 	struct trash_change *changes =
 		arena_must(&r->cli->mem, sizeof(*changes) * ((size_t)r->image->n_brokers + 1));
@@ -217,7 +218,7 @@ static int stage_partitions(const struct restore *r, int32_t from)
 
 	for (int32_t i = 0; i < r->image->n_brokers; i++) {
 		changes[n].broker = r->image->brokers[i]->id;
-		changes[n].request = build_staging(r, changes[n].broker, from);
+		changes[n].request = build_staging(r, changes[n].broker, from, count);
 		n += changes[n].request.n_stage > 0;
 	}
 	if ((code = trash_send_changes(r->cli, changes, n)))
@@ -232,6 +233,8 @@ static int stage_partitions(const struct restore *r, int32_t from)
 			h->start = e->start;
 			h->end = e->end;
 			h->open_from = e->open_from;
+			h->damaged_from = e->has_damaged_from ? e->damaged_from : -1;
+			h->staged = e->directory;
 		}
 	return CLI_OK;
 }
@@ -246,7 +249,98 @@ static int stage_topic(const struct restore *r)
 			fprintf(stderr, "checked and synced %d of %d partitions\n", p, r->n);
 			told_ms = cli_now_ms();
 		}
-		code = stage_partitions(r, p);
+		code = stage_partitions(r, p, AT_A_TIME);
+	}
+	return code;
+}
+
+/* The end of a compacted log does not show that it has lost records. */
+static bool is_damaged(const struct trash_holder *h)
+{
+	return h->end < h->end_min || h->damaged_from >= 0;
+}
+
+static int64_t get_intact_end(const struct trash_holder *h)
+{
+	return h->damaged_from >= 0 ? i64_min(h->damaged_from, h->end) : h->end;
+}
+
+static bool has_more_records(const struct trash_holder *h, const struct trash_holder *than)
+{
+	if (!is_damaged(h))
+		return true;
+	return h->end != than->end ? h->end > than->end : get_intact_end(h) > get_intact_end(than);
+}
+
+/* Plans a part of a log from the entries of one broker. */
+static struct trash_partition_plan plan_on_broker(const struct restore *r, int32_t partition,
+						  int32_t broker, int64_t at)
+{
+	struct trash_item own = *r->item;
+
+	own.has_at = true;
+	own.at = at;
+	own.n_copies = 0;
+	for (const struct trash_copy *c = r->item->copies; c < r->item->copies + r->item->n_copies;
+	     c++)
+		if (c->broker == broker && c->entry->partition == partition && own.n_copies++ == 0)
+			own.copies = c;
+	if (own.n_copies == 0)
+		return (struct trash_partition_plan){ 0 };
+	return trash_plan_partition(&r->cli->mem, &own, partition, r->image);
+}
+
+/* Its broker would adopt it as a follower, and never fetch the records that it lacks. */
+static int discard_staged(const struct restore *r, struct trash_holder *h)
+{
+	struct trash_change change = { .broker = h->broker, .request = WEIR__TRASH_REQUEST__INIT };
+
+	if (!h->staged)
+		return CLI_OK;
+	change.request.topic = r->item->newest->topic;
+	change.request.has_purge = change.request.purge = true;
+	change.request.directories = &h->staged;
+	change.request.n_directories = 1;
+	return trash_send_changes(r->cli, &change, 1);
+}
+
+/* A part of a log is planned from one broker, but others may have intact entries of it. */
+static int replace_damaged_holder(const struct restore *r, int32_t partition)
+{
+	struct trash_partition_plan *plan = &r->plans[partition];
+	struct trash_holder *h = &plan->holders[0], wanted;
+	int code = CLI_OK;
+
+	if (r->item->kind == TRASH_KIND_TOPIC || plan->n_holders == 0 || !is_damaged(h))
+		return CLI_OK;
+	wanted = trash_plan_partition(&r->cli->mem, r->item, partition, r->image).holders[0];
+	fprintf(stderr,
+		"warning: %s-%d is damaged in the trash of broker %d, from offset %lld on\n",
+		r->item->newest->topic, partition, h->broker, (long long)get_intact_end(h));
+	for (int32_t i = 0; !code && i < r->image->n_brokers && is_damaged(h); i++) {
+		struct trash_partition_plan before = *plan;
+		struct trash_partition_plan other =
+			plan_on_broker(r, partition, r->image->brokers[i]->id, wanted.start);
+		const struct trash_holder *o = &other.holders[0];
+
+		if (other.n_holders == 0 || o->broker == wanted.broker)
+			continue;
+		if (o->start > wanted.start || o->end < wanted.end) {
+			fprintf(stderr,
+				"note: broker %d is not used: its trash has offsets %lld to %lld\n",
+				o->broker, (long long)o->start, (long long)o->end - 1);
+			continue;
+		}
+		other.omitted = plan->omitted;
+		*plan = other;
+		if ((code = stage_partitions(r, partition, 1)))
+			return code;
+		if (has_more_records(h, &before.holders[0])) {
+			code = discard_staged(r, &before.holders[0]);
+		} else {
+			code = discard_staged(r, h);
+			*plan = before;
+		}
 	}
 	return code;
 }
@@ -261,10 +355,16 @@ static int drop_short_holders(const struct restore *r, int32_t partition)
 
 	for (int32_t k = 0; k < plan->n_holders; k++) {
 		longest = plan->holders[k].end > longest.end ? plan->holders[k] : longest;
-		if (plan->holders[k].end >= plan->holders[k].end_min)
+		if (!is_damaged(&plan->holders[k]))
 			plan->holders[n++] = plan->holders[k];
 	}
 	if (n == 0 && plan->n_holders > 0) {
+		if (!r->accepts_loss && longest.end >= longest.end_min)
+			return cli_fail(r->cli, CLI_UNSAFE,
+					"partition %d is damaged in the trash: it lacks records "
+					"from offset "
+					"%lld on; --accept-loss restores what is left",
+					partition, (long long)longest.damaged_from);
 		if (!r->accepts_loss || longest.end < 0)
 			return cli_fail(r->cli, CLI_UNSAFE,
 					"partition %d is damaged in the trash: it ends at offset "
@@ -540,7 +640,8 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 	}
 	code = stage_topic(&r);
 	for (int32_t p = 0; !code && p < r.n; p++)
-		code = drop_short_holders(&r, p);
+		if (!(code = replace_damaged_holder(&r, p)))
+			code = drop_short_holders(&r, p);
 	if (code || (code = create_topic(&r, false)) || (code = check_remote_logs_kept(&r)))
 		return code;
 	print_result(&r, "restored");
