@@ -5,6 +5,7 @@ import http.client
 import http.server
 import os
 import re
+import shutil
 import sys
 import tempfile
 import threading
@@ -80,7 +81,8 @@ def damage_and_wrong_places_are_named():
         for folder in ("manifests", "commits"):
             max(list_files(root, folder)).write_bytes(b"damaged")
             refused(c, 1, "back one run", "create", url)
-        max(list_files(root, "commits")).unlink()
+        for folder in ("commits", "receipts"):
+            max(list_files(root, folder)).unlink()
         backup(c, "create", url)
         expect_restorable(c, url)
 
@@ -104,6 +106,55 @@ def a_damaged_commit_loses_no_generation():
             backup(c, "restore", url, "t", "--as", f"copy{keep}")
             expect(read(c, f"copy{keep}") == read(c, "t"), "the restored records differ")
         expect_eq(backup(c, "restore", url, "t", "--as", "old", "--generation", "2")["old"]["records"], 5, "records of generation 2")
+
+
+@test
+def a_lost_or_outdated_commit_does_not_pass_for_an_earlier_state():
+    with cluster() as c, tempfile.TemporaryDirectory() as top:
+        c.create("t", rf=1)
+        os.mkdir(f"{top}/whole")
+        for _ in range(3):
+            write(c, "t", [b"a"])
+            backup(c, "create", f"file://{top}/whole")
+        for name, lost in (("newest", ["commits/*3"]), ("outdated", ["commits/*3"]), ("all", ["commits/*"]),
+                           ("receipts-too", ["commits/*[23]", "receipts/*"]), ("killed", ["commits/*3", "receipts/*3"])):
+            root = Path(shutil.copytree(f"{top}/whole", f"{top}/{name}"))
+            url = f"file://{root}"
+            for path in [path for pattern in lost for path in root.glob(pattern)]:
+                path.unlink()
+            if name == "outdated":
+                shutil.copy(root / "commits/0000000002", root / "commits/0000000003")
+            if name == "killed":    # just before its commit
+                expect_eq(backup(c, "verify", url, "--all")["records"], 2, "records after a kill")
+                backup(c, "create", url)
+                expect_restorable(c, url)
+                continue
+            before = list_files(root)
+            for verb in ("verify", "list"):
+                refused(c, 1, "commits/0000000003", verb, url)
+            for verb in ("create", "prune"):
+                refused(c, 1 if name == "outdated" else 6, "commits/000000000", verb, url)
+            expect_eq(list_files(root), before, "the objects")
+            refused(c, 0, "commits/0000000003", "restore", url, "t", "--as", name)
+            expect(read(c, name) == read(c, "t"), f"{name}: the restored records differ")
+
+
+@test
+def an_outdated_manifest_does_not_pass_for_a_later_one():
+    with cluster() as c, tempfile.TemporaryDirectory() as root:
+        c.create("t", rf=1)
+        for _ in range(3):
+            write(c, "t", [b"a"])
+            backup(c, "create", root)
+        os.rename(f"{root}/manifest", f"{root}/.newest")
+        shutil.copy(f"{root}/manifest.1", f"{root}/manifest")
+        for code, *args in (1, "verify", root), (1, "list", root), (6, "restore", root, "t", "--as", "u"):
+            refused(c, code, "older than manifest.2", *args)
+        expect_eq(backup(c, "restore", root, "t", "--as", "u", "--generation", "2")["u"]["records"], 2, "records")
+        os.rename(f"{root}/.newest", f"{root}/manifest")
+        shutil.copy(f"{root}/manifest.1", f"{root}/manifest.2")
+        refused(c, 1, "another generation", "verify", root, "--all")
+        refused(c, 1, "another generation", "restore", root, "t", "--as", "v", "--generation", "2")
 
 
 @test

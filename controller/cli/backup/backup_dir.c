@@ -157,6 +157,7 @@ bool backup_dir_is_new(const struct backup_dir *d)
 const char *backup_dir_read_manifest(struct backup_dir *d, int64_t generation,
 				     Weir__BackupManifest **m)
 {
+	const char *problem;
 	struct str bytes;
 	enum err e;
 
@@ -164,7 +165,10 @@ const char *backup_dir_read_manifest(struct backup_dir *d, int64_t generation,
 		return backup_store_read_manifest(d->store, generation, m);
 	if ((e = file_read_all(d->cli, backup_dir_manifest_path(d, generation), &bytes)))
 		return e == ERR_NOT_FOUND ? "missing" : err_text(e);
-	return backup_manifest_parse(&d->cli->mem, bytes, m);
+	problem = backup_manifest_parse(&d->cli->mem, bytes, m);
+	if (!problem && generation > 0 && (*m)->generation != generation)
+		return "damaged: it describes another generation";
+	return problem;
 }
 
 int backup_dir_load(struct backup_dir *d, int64_t generation, Weir__BackupManifest **m)

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 
 #define COMMITS "commits/"
+#define RECEIPTS "receipts/"
 #define MANIFESTS "manifests/"
 #define DATA "data/"
 #define ID_DIGITS 16
@@ -51,6 +52,11 @@ struct backup_store {
 static const char *make_commit_key(const struct backup_store *s, int64_t commit)
 {
 	return arena_printf(&s->dir->cli->mem, COMMITS "%010" PRId64, commit).at;
+}
+
+static const char *make_receipt_key(const struct backup_store *s, int64_t commit)
+{
+	return arena_printf(&s->dir->cli->mem, RECEIPTS "%010" PRId64, commit).at;
 }
 
 static const char *make_manifest_key(const struct backup_store *s, const Weir__BackupGeneration *g)
@@ -198,7 +204,7 @@ static enum err visit_root(void *arg, const struct store_entry *e)
 	s->is_directory |= str_eq(e->key, STR("manifest"));
 	s->is_foreign |= e->key.n > 0 && e->key.at[0] != '.' && !str_eq(e->key, STR(COMMITS)) &&
 			 !str_eq(e->key, STR(MANIFESTS)) && !str_eq(e->key, STR(DATA)) &&
-			 !str_eq(e->key, STR("lost+found/"));
+			 !str_eq(e->key, STR(RECEIPTS)) && !str_eq(e->key, STR("lost+found/"));
 	return ERR_OK;
 }
 
@@ -216,6 +222,19 @@ static enum err visit_commit(void *arg, const struct store_entry *e)
 static bool has_later_commit(struct backup_store *s)
 {
 	return get_size(s, make_commit_key(s, s->commit + 1)) >= 0;
+}
+
+/* Sets the current commit.  Returns whether a later one has a receipt, and is therefore lost.  Each
+ * receipt is requested before its commit, because a run may finish between the two requests. */
+static bool find_last_commit(struct backup_store *s)
+{
+	for (; s->commit < INT32_MAX; s->commit++) {
+		bool has_receipt = get_size(s, make_receipt_key(s, s->commit + 1)) >= 0;
+
+		if (!has_later_commit(s))
+			return has_receipt;
+	}
+	return false;
 }
 
 /* Takes the generations of `all` that have not been deleted. */
@@ -303,6 +322,22 @@ static bool can_go_back(const struct backup_store *s)
 	return has_manifest_of_commit(s, s->commit - 1);
 }
 
+/* Every commit comes with a manifest of its own. */
+static bool is_current_catalog(const struct backup_store *s, const Weir__BackupCatalog *catalog)
+{
+	return (int64_t)(catalog->generations[catalog->n_generations - 1]->object_id >> 32) ==
+	       s->commit;
+}
+
+static const char *advise_going_back(const struct backup_store *s)
+{
+	if (!can_go_back(s))
+		return NO_EARLIER_RUN;
+	return arena_printf(&s->dir->cli->mem, "To go back one run, remove that object and %s",
+			    make_receipt_key(s, s->commit))
+		.at;
+}
+
 static int load_catalog(struct backup_store *s, bool to_write)
 {
 	const char *key = make_commit_key(s, s->commit), *path;
@@ -315,6 +350,8 @@ static int load_catalog(struct backup_store *s, bool to_write)
 	if (!problem)
 		problem = backup_catalog_parse(&s->mem, (struct str){ got.at, got.n }, &catalog);
 	mem_free(got.at);
+	if (!problem && !is_current_catalog(s, catalog))
+		problem = "damaged: it has the content of another commit";
 	if (!problem)
 		adopt_catalog(s, *catalog);
 	if (!problem || s->failure)
@@ -324,8 +361,7 @@ static int load_catalog(struct backup_store *s, bool to_write)
 	if (to_write || !is_readable)
 		return cli_fail(cli, CLI_FAILED, "%s: %s. %s%s", path, problem,
 				is_readable ? "weir backup restore still reads this backup. " : "",
-				can_go_back(s) ? "To go back one run, remove that object"
-					       : NO_EARLIER_RUN);
+				advise_going_back(s));
 	fprintf(stderr, "warning: %s: %s; the generations are taken from a listing\n",
 		text_of_user(cli, path), problem);
 	s->dir->damaged_commit = path;
@@ -333,8 +369,20 @@ static int load_catalog(struct backup_store *s, bool to_write)
 	return backup_store_check_requests(s);
 }
 
+/* Moves a reader on to the last commit that is known to be lost, if there is one.  A manifest is
+ * written after its files, so it can be used even if that run was killed before its commit. */
+static void skip_to_lost_commit(struct backup_store *s, bool has_later_receipt)
+{
+	int64_t last = s->commit + 1;
+
+	STRMAP_FOR (slot, &s->objects)
+		last = i64_max(last, get_intended_commit(slot->key.at));
+	if (has_later_receipt || last > s->commit + 1)
+		s->commit = last;
+}
+
 /* Without its commit, a generation would be taken for the leftovers of a run. */
-static int check_writable(struct backup_store *s)
+static int check_writable(struct backup_store *s, bool has_later_receipt)
 {
 	const struct backup_dir *d = s->dir;
 
@@ -347,12 +395,20 @@ static int check_writable(struct backup_store *s)
 			return cli_fail(d->cli, CLI_UNSAFE,
 					"%s/%s is missing; put it back, or remove the later %s",
 					d->path, make_commit_key(s, s->commit + 1), slot->key.at);
+	if (has_later_receipt)
+		return cli_fail(
+			d->cli, CLI_UNSAFE,
+			"%s/%s is missing; put it back, or back up to a new prefix. To give up the "
+			"records of that run, remove %s",
+			d->path, make_commit_key(s, s->commit + 1),
+			make_receipt_key(s, s->commit + 1));
 	return CLI_OK;
 }
 
 int backup_store_open(struct backup_dir *d, bool to_write)
 {
 	struct backup_store *s = d->store = mem_alloc(sizeof(*s));
+	bool has_later_receipt;
 	int code;
 
 	*s = (struct backup_store){ .dir = d, .catalog = WEIR__BACKUP_CATALOG__INIT };
@@ -369,8 +425,9 @@ int backup_store_open(struct backup_dir *d, bool to_write)
 	list_folder(s, "", visit_root);
 	list_folder(s, MANIFESTS, visit_object); /* before the commits, for check_writable */
 	list_folder(s, COMMITS, visit_commit);
-	while (s->commit < INT32_MAX && has_later_commit(s))
-		s->commit++;
+	has_later_receipt = find_last_commit(s);
+	if (!to_write)
+		skip_to_lost_commit(s, has_later_receipt);
 	if ((code = s->commit > 0 ? load_catalog(s, to_write) : backup_store_check_requests(s)))
 		return code;
 	if (s->commit == 0 && s->is_directory)
@@ -378,7 +435,7 @@ int backup_store_open(struct backup_dir *d, bool to_write)
 				"%s was written as a plain directory; name it, or a local copy of "
 				"it, by its path",
 				d->path);
-	return to_write ? check_writable(s) : CLI_OK;
+	return to_write ? check_writable(s, has_later_receipt) : CLI_OK;
 }
 
 void backup_store_close(struct backup_store *s)
@@ -558,9 +615,26 @@ int backup_store_fail_load(const struct backup_store *s, int64_t generation, con
 			d->n_earlier > 0 ? "weir backup restore --generation N still reads the "
 					   "earlier ones; back up to a new prefix"
 					 : NO_EARLIER_RUN);
-	return cli_fail(d->cli, CLI_FAILED,
-			"%s: %s. If a second attempt fails too, go back one run: remove it and %s",
-			backup_store_manifest_path(s, 0), problem, make_commit_key(s, s->commit));
+	return cli_fail(
+		d->cli, CLI_FAILED,
+		"%s: %s. If a second attempt fails too, go back one run: remove it, %s and %s",
+		backup_store_manifest_path(s, 0), problem, make_commit_key(s, s->commit),
+		make_receipt_key(s, s->commit));
+}
+
+/* The commit counts without it. */
+static void put_receipt(struct backup_store *s)
+{
+	const char *key = make_receipt_key(s, s->commit);
+
+	if (!begin_request(s) ||
+	    end_request(s, store_put_bytes(s->store, key, STR("committed\n"), &s->why),
+			ERR_EXISTS) ||
+	    !s->failure)
+		return;
+	fprintf(stderr, "warning: a loss of %s would go unnoticed: %s\n",
+		make_commit_key(s, s->commit), text_of_user(s->dir->cli, s->why.at));
+	s->failure = ERR_OK;
 }
 
 static int put_commit(struct backup_store *s, const Weir__BackupCatalog *next)
@@ -576,6 +650,7 @@ static int put_commit(struct backup_store *s, const Weir__BackupCatalog *next)
 	if (!is_stored)
 		return s->failure ? backup_store_check_requests(s) : fail_overtaken(s);
 	s->commit++;
+	put_receipt(s);
 	adopt_catalog(s, *next);
 	return CLI_OK;
 }

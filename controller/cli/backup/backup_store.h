@@ -1,6 +1,7 @@
 /* backup_store.h - the files of a backup in an object store.  Commands use backup_dir.h.
  *
  *   commits/N                   names the manifests of all generations; the highest N is current
+ *   receipts/N                  written after commit N, so that its loss is not taken for a kill
  *   manifests/GENERATION.ID     removing one deletes its generation
  *   data/TOPIC-P/OFFSET.ID.log  batches
  *

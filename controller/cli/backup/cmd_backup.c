@@ -47,6 +47,8 @@ static int list_generations(struct backup_dir *d)
 	if (has_newest)
 		add_row(&o, newest);
 	out_end(&o);
+	if (has_newest && backup_dir_check_newest(d, newest))
+		return CLI_FAILED;
 	return !code && d->damaged_commit ? CLI_FAILED : code;
 }
 

@@ -698,7 +698,8 @@ int cmd_backup_restore(struct cli *cli)
 			cli, CLI_USAGE,
 			"--as needs exactly one topic: weir backup restore DIR TOPIC --as NAME");
 	if (!(code = backup_dir_open(&r.dir, cli, cli->args[0], false)) &&
-	    !(code = backup_dir_load(&r.dir, generation, &r.manifest))) {
+	    !(code = backup_dir_load(&r.dir, generation, &r.manifest)) &&
+	    (generation > 0 || !(code = backup_dir_check_newest(&r.dir, r.manifest)))) {
 		code = backup_cluster_open(&r.cluster, cli);
 		code = code ? code : run_restore(&r);
 		backup_cluster_close(&r.cluster);

@@ -243,12 +243,15 @@ static int verify_directory(struct verify_run *r, const Weir__BackupManifest *m)
 	if ((code = backup_dir_check_store(&r->dir)))
 		return code;
 	print_result(r, last);
+	if (r->n_damaged == 0 && !cli_flag(cli, "generation") &&
+	    backup_dir_check_newest(&r->dir, m))
+		return CLI_FAILED;
 	if (r->n_damaged == 0)
-		return r->dir.damaged_commit
-			       ? cli_fail(cli, CLI_FAILED,
-					  "%s is damaged, so no run can add to this backup",
-					  r->dir.damaged_commit)
-			       : CLI_OK;
+		return r->dir.damaged_commit ? cli_fail(cli, CLI_FAILED,
+							"%s is damaged or missing, so no run can "
+							"add to this backup",
+							r->dir.damaged_commit)
+					     : CLI_OK;
 	if (!last->is_damaged)
 		return cli_fail(
 			cli, CLI_FAILED,
