@@ -163,6 +163,26 @@ def damage_is_named_and_restored_around_only_on_request():
 
 
 @test
+def the_loss_of_the_newest_objects_is_named_where_it_can_be_known():
+    with Tiered(1) as c:
+        c.create_tiered("t", local_retention_bytes=None)
+        upload(c, "t", 5, 10)
+        log = find_segment(c, make_value(9))
+        kept = [record for record in make_records(range(10)) if record[1] not in log.read_bytes()]
+        with damage(log.with_suffix(".index")):
+            tier(None, "verify", "--store", c.store_url, says=f"{log.name} is not checked")
+            with damage(log):
+                tier(c, "verify", code=FAILED, says=f"the leader has the offsets from {len(kept)} on")
+                tier(c, "restore", "t", "--as", "u", code=UNSAFE, says=f"offsets {len(kept)} to 9")
+                rows = tier(c, "restore", "t", "--as", "u", "--accept-loss")
+                c.weir("backup", "create", f"{c.dir}/backup", "t")
+        expect_eq(pick(rows, "end", "missing_offsets"), [(10, 10 - len(kept))], "the result")
+        expect_eq(read_records(c, "u"), kept, "the records before the loss")
+        c.weir("backup", "restore", f"{c.dir}/backup", "t", "--as", "v")
+        expect_eq(read_records(c, "v"), make_records(range(10)), "the records that a backup saved from the leader")
+
+
+@test
 def verify_finds_nothing_during_uploads_and_retention():
     with Tiered(1, {"remote.log.manager.task.interval.ms": 5, "log.trash.retention.ms": 0}) as c, \
          concurrent.futures.ThreadPoolExecutor() as pool:

@@ -2,7 +2,9 @@
 #include "controller/cli/tier/catalog.h"
 
 #include "common/base/arena_pb.h"
+#include "controller/cli/base/out.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define INDEX_MEMORY_BYTES (16 * (size_t)TIER_INDEX_BYTES_MAX)
@@ -210,6 +212,17 @@ const struct stored_object *catalog_find_object(const struct stored_partition *p
 		return NULL;
 	return bsearch(&id, p->objects, (size_t)p->n_objects, sizeof(*p->objects),
 		       compare_id_to_object);
+}
+
+void catalog_warn_of_unindexed_log(struct bucket *b, const struct stored_partition *p,
+				   const char *action)
+{
+	if (p->objects[0].bytes[TIER_INDEX] < 0)
+		fprintf(stderr,
+			"warning: %s is not %s: its upload is unfinished, or its index is lost\n",
+			text_of_user(b->cli,
+				     catalog_format_key(b, p, p->objects[0].name.id, TIER_LOG)),
+			action);
 }
 
 /* ---- topics ---------------------------------------------------------------------------------- */

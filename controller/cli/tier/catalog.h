@@ -51,4 +51,7 @@ void catalog_load_indexes(struct bucket *, struct stored_partition *);
 const struct stored_object *catalog_find_object(const struct stored_partition *, uint64_t id);
 const char *catalog_format_key(struct bucket *, const struct stored_partition *, uint64_t id,
 			       enum tier_part);
+/* For a partition with a head, if its newest object has no index.  `action` is what it misses. */
+void catalog_warn_of_unindexed_log(struct bucket *, const struct stored_partition *,
+				   const char *action);
 int64_t catalog_sum_bytes(const struct stored_partition *); /* of all its ID.log objects */

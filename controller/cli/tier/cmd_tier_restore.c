@@ -59,7 +59,9 @@ static bool is_half_restored(const struct stored_topic *t)
 	return false;
 }
 
-/* The store learns of a trim, a deletion or a new name seconds later than the metadata. */
+/* The store learns of a trim, a deletion or a new name seconds later than the metadata, and cannot
+ * show that its newest objects are lost.  The image is older than the listing, so every upload that
+ * it has committed must be there. */
 static void update_from_metadata(struct stored_topic *t, const struct image *image, struct cli *cli)
 {
 	REMOTE_LOGS_FOR (log, image, t->id) {
@@ -74,7 +76,7 @@ static void update_from_metadata(struct stored_topic *t, const struct image *ima
 		t->is_deleted = log->deleted_ms != 0 || !log->is_open;
 		if (log->is_open) {
 			head->log_start = i64_max(head->log_start, log->start);
-			head->log_end = i64_max(head->log_end, log->start);
+			head->log_end = i64_max(head->log_end, i64_max(log->start, log->end));
 		}
 	}
 }
@@ -252,12 +254,8 @@ static void report_losses(struct tier_restore *r, const struct chosen_topic *c, 
 
 	if (p->problem || !p->head)
 		report_loss(r, c->stored, number, p->problem ? p->problem : CATALOG_NO_INDEX);
-	else if (p->objects[0].bytes[TIER_INDEX] < 0)
-		fprintf(stderr,
-			"warning: %s is not restored: its upload is unfinished, or its index is "
-			"lost\n",
-			text_of_user(r->cli,
-				     catalog_format_key(b, p, p->objects[0].name.id, TIER_LOG)));
+	else
+		catalog_warn_of_unindexed_log(b, p, "restored");
 	for (int i = 0; i < list->n; i++)
 		if (was_trimmed_before_upload(p, &list->v[i]))
 			fprintf(stderr,

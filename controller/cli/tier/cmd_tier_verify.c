@@ -167,14 +167,28 @@ static bool has_gap(struct extents list)
 	return false;
 }
 
+/* Local retention trusts the metadata, so it will delete the last copy. */
+static const char *describe_gap(struct verification *v, const struct partition_check *c,
+				const struct extent *e)
+{
+	const char *text = extent_describe_gap(&v->bucket, e);
+
+	if (!c->log || c->log->deleted_ms || c->local_start < 0 || c->local_start >= e->end)
+		return text;
+	return bucket_printf(
+		&v->bucket,
+		"%s; the leader has the offsets from %lld on until local retention deletes "
+		"them: raise local.retention.ms and local.retention.bytes",
+		text, (long long)i64_max(c->local_start, e->base));
+}
+
 /* Reports those within the log's current range. */
 static void report_gaps(struct verification *v, const struct partition_check *c,
 			struct extents list, int64_t start, int64_t end)
 {
 	for (int i = 0; i < list.n; i++)
 		if (list.v[i].problem && list.v[i].end > start && list.v[i].base < end)
-			add_problem(v, c->name, GRADE_CRITICAL,
-				    extent_describe_gap(&v->bucket, &list.v[i]));
+			add_problem(v, c->name, GRADE_CRITICAL, describe_gap(v, c, &list.v[i]));
 }
 
 static void judge_by_bucket(struct verification *v, const struct partition_check *c)
@@ -189,6 +203,7 @@ static void judge_by_bucket(struct verification *v, const struct partition_check
 		add_problem(v, c->name, GRADE_CRITICAL, CATALOG_NO_INDEX);
 	if (!c->stored.head || v->bucket.failure)
 		return;
+	catalog_warn_of_unindexed_log(&v->bucket, &c->stored, "checked");
 	if (!now.head || (now.head->is_deleted && !c->stored.head->is_deleted))
 		add_problem(v, c->name, GRADE_UNKNOWN, "it was deleted during the check");
 	else
