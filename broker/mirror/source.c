@@ -144,6 +144,11 @@ const char *source_get_problem(const struct source *s)
 
 /* ---- addresses ------------------------------------------------------------------------------- */
 
+int32_t source_count_addresses(const struct source *s)
+{
+	return s->routes.n;
+}
+
 bool source_accept_metadata(struct source *s, const struct metadata_response *out, struct text *why)
 {
 	struct str id = { out->cluster_id.at, size_min(out->cluster_id.n, CLUSTER_ID_MAX) };

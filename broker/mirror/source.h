@@ -13,6 +13,7 @@
 #include "kafka/metadata.h"
 
 #define SOURCE_ANY_BROKER (-1)
+#define SOURCE_ADDRESS(i) (-2 - (i)) /* as a broker: one of source_count_addresses */
 #define SOURCE_WHY_MAX 512
 
 struct sasl_provider_ops;
@@ -20,7 +21,7 @@ struct source;
 
 /* One request.  The caller owns the memory, which must live until `done`. */
 struct source_call {
-	/* an id from a Metadata or FindCoordinator response, or SOURCE_ANY_BROKER */
+	/* an id from a Metadata or FindCoordinator response, or one of the two above */
 	int32_t broker;
 	int lane;       /* 0 or 1: a long poll on one lane does not delay the other */
 	int16_t key, version_min, version_max; /* the highest version that both know is used */
@@ -53,5 +54,7 @@ void source_cancel(struct source_call *); /* no done follows; fine if it is not 
 /* Why the last connection or call failed, with the way out and without credentials; empty after a
  * success. */
 const char *source_get_problem(const struct source *);
+/* The bootstrap addresses, and those of all brokers that the source has ever listed. */
+int32_t source_count_addresses(const struct source *);
 /* How many connections have ended.  A source cannot restart without raising it. */
 int64_t source_count_disconnects(const struct source *);

@@ -59,7 +59,7 @@ static struct text begin_sentence(const struct source_link *l, char why[SOURCE_W
 	struct text text;
 
 	text_init(&text, why, SOURCE_WHY_MAX);
-	if (l->broker == SOURCE_ANY_BROKER)
+	if (l->broker < 0)
 		text_printf(&text, "the source at ");
 	else
 		text_printf(&text, "broker %d of the source at ", l->broker);
@@ -194,9 +194,7 @@ static void explain_unreachable(const struct source_link *l, enum err e, struct 
 		return;
 	}
 	text_printf(why, "%s: check that it is running, and that Weir's brokers can reach %s",
-		    cause,
-		    l->broker == SOURCE_ANY_BROKER ? "this address"
-						   : "the source's advertised.listeners");
+		    cause, l->broker < 0 ? "this address" : "the source's advertised.listeners");
 }
 
 static void on_down(void *arg, enum err e, bool is_lost)
@@ -311,12 +309,21 @@ static bool get_address(void *arg, struct peer_addr *out)
 	return true;
 }
 
+static const struct peer_addr *choose_address(const struct source_link *l)
+{
+	const struct routes *routes = &l->source->routes;
+
+	if (l->broker >= 0)
+		return routes_find_broker(routes, l->broker);
+	if (l->broker == SOURCE_ANY_BROKER)
+		return routes_get_candidate(routes, l->turn);
+	return routes_get_candidate(routes, (uint32_t)(SOURCE_ADDRESS(0) - l->broker));
+}
+
 static void connect_link(struct source_link *l)
 {
 	struct source *s = l->source;
-	const struct peer_addr *address = l->broker == SOURCE_ANY_BROKER
-						  ? routes_get_candidate(&s->routes, l->turn)
-						  : routes_find_broker(&s->routes, l->broker);
+	const struct peer_addr *address = choose_address(l);
 	struct peer_conf conf = { .broker = l->broker,
 				  .area = "mirror",
 				  .name = s->client_id,

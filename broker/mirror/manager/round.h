@@ -50,7 +50,8 @@ struct mirror_round {
 	struct task_list limited;                     /* round_topic */
 	const char *offsets_problem;
 	bool is_failover;
-	bool reads_groups; /* of the source */
+	bool reads_groups;  /* of the source */
+	bool doubts_leaders; /* a broker of a stopping topic is not listed at the source */
 	int32_t n_promoting;
 };
 

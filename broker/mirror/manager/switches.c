@@ -11,6 +11,8 @@
 #define PAUSE_MS 1000
 #define PAUSE_SWITCHING_MS 300
 #define PAUSE_MAX_MS 10000
+#define SECOND_OPINION_MS 5000 /* a dead host delays a promotion by this much */
+#define SECOND_OPINIONS_MAX 64
 #define LATEST_OFFSET (-1)
 #define CONSUMER (-1) /* as a replica id: ListOffsets returns the high watermark */
 #define DEBUGGER (-2) /* it returns the log's end */
@@ -133,9 +135,21 @@ static void begin_failover(struct mirror_task *t)
 		task_skip_steps(t);
 }
 
+static bool lists_replicas(const struct metadata_response *r,
+			   const struct metadata_response_partition *p)
+{
+	int32_t n_listed = 0;
+
+	for (int32_t i = 0; i < p->n_replica_nodes; i++)
+		for (int32_t j = 0; j < r->n_brokers; j++)
+			n_listed += r->brokers[j].node_id == p->replica_nodes[i];
+	return n_listed >= p->n_replica_nodes;
+}
+
 static void on_confirmation(struct task_call *c, const void *response)
 {
 	const struct metadata_response *r = response;
+	struct mirror_round *round = c->task->round;
 
 	if (!mirror_note_brokers(c->task, r))
 		return;
@@ -156,24 +170,32 @@ static void on_confirmation(struct task_call *c, const void *response)
 				continue;
 			topic->source_leaders[index] = in->partitions[j].leader_id;
 			topic->source_epochs[index] = in->partitions[j].leader_epoch;
+			if (topic->copy->mirror->state == TOPIC_STATE(STOPPING))
+				round->doubts_leaders |= !lists_replicas(r, &in->partitions[j]);
 		}
 	}
+}
+
+static void request_round_topics(struct task_call *c, int32_t broker)
+{
+	const struct mirror_round *round = c->task->round;
+	struct str *names = arena_must(&c->arena, sizeof(*names) * (size_t)round->topics.n);
+
+	for (int32_t i = 0; i < round->topics.n; i++)
+		names[i] = ((const struct round_topic *)round->topics.v[i])->copy->name;
+	mirror_request_metadata(c, broker, names, round->topics.n);
 }
 
 /* Offsets are read by the topic's name: they might be those of a recreated topic. */
 static void confirm_topics(struct mirror_task *t)
 {
 	const struct mirror_round *round = t->round;
-	struct str *names;
 
 	if (round->topics.n == 0 || t->mirror->is_paused ||
 	    (t->source_problem && round->local_queues.n == 0))
 		return;
-	names = arena_must(&t->arena, sizeof(*names) * (size_t)round->topics.n);
-	for (int32_t i = 0; i < round->topics.n; i++)
-		names[i] = ((const struct round_topic *)round->topics.v[i])->copy->name;
-	mirror_request_metadata(task_call_new(t, on_confirmation, NULL),
-				mirror_pick_broker(t->manager), names, round->topics.n);
+	request_round_topics(task_call_new(t, on_confirmation, NULL),
+			     mirror_pick_broker(t->manager));
 }
 
 /* ---- the ends here --------------------------------------------------------------------------- */
@@ -287,6 +309,54 @@ static void choose_limited(struct mirror_task *t)
 }
 
 /* ---- the ends at the source ------------------------------------------------------------------ */
+
+static bool has_later_leader(const struct round_topic *topic,
+			     const struct metadata_response_topic *in)
+{
+	for (int32_t i = 0; i < in->n_partitions; i++) {
+		const struct metadata_response_partition *p = &in->partitions[i];
+
+		if (image_partition(topic->copy, p->partition_index) &&
+		    p->leader_epoch > topic->source_epochs[p->partition_index])
+			return true;
+	}
+	return false;
+}
+
+static void on_second_opinion(struct task_call *c, const void *response)
+{
+	const struct metadata_response *r = response;
+	struct mirror_task *t = c->task;
+
+	for (int32_t i = 0; r && i < r->n_topics; i++) {
+		const struct metadata_response_topic *in = &r->topics[i];
+		const struct round_topic *topic = round_find_named(t, in->name);
+
+		if (!topic || !topic->is_confirmed ||
+		    mirror_sight_topic(topic->copy, in) != SIGHTING_SAME ||
+		    !has_later_leader(topic, in))
+			continue;
+		t->source_problem = "the source's brokers disagree about its leaders";
+		(void)mirror_note_brokers(t, r);
+		return;
+	}
+}
+
+/* A deposed leader that is cut off reports ends that do not move.  Rounds ask the listed brokers at
+ * random, but its list may lack all those that know better. */
+static void seek_later_leaders(struct mirror_task *t)
+{
+	const struct mirror_round *round = t->round;
+	int32_t n = i32_min(source_count_addresses(t->manager->source), SECOND_OPINIONS_MAX);
+
+	for (int32_t i = 0; round->doubts_leaders && i < n; i++) {
+		struct task_call *c = task_call_new(t, on_second_opinion, NULL);
+
+		c->is_optional = true;
+		c->source.timeout_ms = SECOND_OPINION_MS;
+		request_round_topics(c, SOURCE_ADDRESS(i));
+	}
+}
 
 static void on_source_ends(struct task_call *c, const void *response)
 {
@@ -446,13 +516,10 @@ static void decide_switches(struct mirror_task *t)
 /* The order matters: offsets are clamped to ends that were read after them, and the source's ends
  * are the last thing that a promotion looks at. */
 mirror_step *const mirror_offset_steps[] = {
-	begin_offsets,        groups_list_brokers,
-	groups_list,          groups_find_unlisted,
-	groups_fetch_offsets, group_configs_copy,
-	confirm_topics,       ask_leaders,
-	offsets_store,        choose_limited,
-	offsets_limit,        ask_source_leaders,
-	decide_switches,      NULL,
+	begin_offsets,        groups_list_brokers, groups_list,    groups_find_unlisted,
+	groups_fetch_offsets, group_configs_copy,  confirm_topics, ask_leaders,
+	offsets_store,        choose_limited,      offsets_limit,  seek_later_leaders,
+	ask_source_leaders,   decide_switches,     NULL,
 };
 
 mirror_step *const mirror_failover_steps[] = {

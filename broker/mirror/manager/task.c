@@ -155,7 +155,8 @@ void task_send_source(struct task_call *c, int32_t broker, int key, int version_
 					  .version_min = (int16_t)version_min,
 					  .version_max = (int16_t)version_max,
 					  .build = c->source.build ? c->source.build : get_request,
-					  .timeout_ms = TIMEOUT_MS,
+					  .timeout_ms = c->source.timeout_ms ? c->source.timeout_ms
+									     : TIMEOUT_MS,
 					  .arena = &c->arena,
 					  .done = on_source_response };
 	source_send(c->task->manager->source, &c->source);

@@ -99,7 +99,8 @@ void task_call_free(struct task_call *); /* only one that was not sent */
 /* A request at its defaults, or an array of n of its parts, in the call's arena. */
 #define TASK_NEW(call, type, n) ((struct type *)schema_new(&type##_schema, &(call)->arena, n))
 
-/* A failure is noted, and kept in task->source_problem.  source.build may be set before. */
+/* A failure is noted, and kept in task->source_problem.  source.build and source.timeout_ms may be
+ * set before. */
 void task_send_source(struct task_call *, int32_t broker, int key, int version_min, int version_max,
 		      const void *request);
 void task_send_broker(struct task_call *, int32_t broker, int key, const void *request);

@@ -10,7 +10,8 @@
  *   - a follower fetches from it;
  *   - another broker responds to DescribeCluster and reveals no fencing that this one missed;
  *   - all probed brokers refuse or close the connection: the network works, and they are down;
- *   - its metadata has no other unfenced broker, so it can have no successor.
+ *   - its metadata has no other unfenced broker.  One may have returned since, but its list of
+ *     fenced brokers could also be older than this broker's.
  *
  * Writes are safe whatever the verdict: acks=all needs the followers in any case.  Each contact
  * also renews a lease for retention and compaction (agreement.h), so the checks run even with

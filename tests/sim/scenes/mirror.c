@@ -334,6 +334,26 @@ static void a_promotion_waits_for_the_last_records(struct stage *s)
 	sites_close(all);
 }
 
+/* Broker 1 was alone when it lost the controllers, so it lists no other broker and goes on. */
+static void a_deposed_source_leader_does_not_pass_for_a_quiet_source(struct stage *s)
+{
+	struct sites *all = open_mirror(s, (struct site_options){ 0 });
+	struct site_log *source = log_of(all->source, COMPACTED);
+	struct sim_node *const *brokers = all->source->cluster->broker;
+
+	site_kill(brokers[1], 4 * SECOND);
+	site_kill(brokers[2], 4 * SECOND);
+	pass_ms(s, 3900);
+	site_cut_from_controllers(all->source, brokers[0], 30 * SECOND);
+	WAIT_UNTIL(all, end_of(source) > end_of(site_log_other(source)));
+	operator_order(all->copy, ORDER(PROMOTE));
+	pass_ms(s, 15000);
+	expect(s, !site_is_writable(all->copy, COMPACTED), "no promotion without the new records");
+	operator_quiet_clients(all->source);
+	operator_promote(all);
+	sites_close(all);
+}
+
 static void a_failover_aborts_open_transactions(struct stage *s)
 {
 	struct sites *all = open_mirror(s, (struct site_options){ 0 });
@@ -474,6 +494,7 @@ const struct scene mirror_scenes[] = {
 	SCENE(the_sources_epoch_overtakes_the_copys),
 	SCENE(offsets_are_clamped_to_a_slow_copy),
 	SCENE(a_promotion_waits_for_the_last_records),
+	SCENE(a_deposed_source_leader_does_not_pass_for_a_quiet_source),
 	SCENE(a_failover_aborts_open_transactions),
 	SCENE(a_failover_waits_for_enough_replicas),
 	SCENE(a_stale_manager_overwrites_no_commit),
