@@ -162,6 +162,7 @@ enum err run_marker_read(struct env *env, const char *dir, struct run_marker *ou
 	}
 	snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
 	out->was_running = str_eq(small_file_value(all, "\"running\""), STR("1"));
+	out->is_old = small_file_value(all, "\"checksum\"").n == 0;
 	out->is_copy = uuid_parse(small_file_value(all, "\"file\""), &file) != ERR_OK ||
 		       !uuid_eq(file, file_id(env, path));
 	if (!out->is_copy && !uuid_is_zero(boot) &&

@@ -30,6 +30,7 @@ struct run_marker {
 	int64_t broker_epoch; /* -1: records may be missing */
 	bool was_running;     /* it says so, is incomplete, or its checksum does not match */
 	bool is_copy;         /* it was written into another file */
+	bool is_old;          /* 0.3.0 or an earlier release wrote it */
 };
 must_check enum err run_marker_read(struct env *, const char *dir, struct run_marker *);
 /* Replaces a valid marker by an equal one in a new file.  After an error the old one stays. */

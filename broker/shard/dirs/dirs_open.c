@@ -217,6 +217,7 @@ static enum err take_markers(struct env *env, struct dir *dir)
 		dir->previous_epoch = -1;
 	if (run.was_running && (dir->was_clean || run.is_copy) && (e = distrust_copy(env, dir)))
 		return e;
+	dir->had_old_release = run.is_old;
 	dir->was_clean &= !run.was_running && !run.is_copy;
 	e = run_marker_write(env, dir->path, dir->previous_epoch);
 	return e == ERR_NOSPACE ? ERR_OK : e;
@@ -384,7 +385,8 @@ static enum err read_offsets(struct finding *f, const char *name, size_t field)
 
 	if (e)
 		return e == ERR_CORRUPT ? distrust_checkpoint(d->env, &d->v[f->dir], name) : e;
-	if (cp.text && strcmp(name, CHECKPOINT_LOG_START) == 0)
+	/* An old release may stop cleanly without having replaced the file that we left. */
+	if (cp.text && strcmp(name, CHECKPOINT_LOG_START) == 0 && !d->v[f->dir].had_old_release)
 		d->v[f->dir].has_checked_starts =
 			!checked_file_compare(d->env, d->v[f->dir].path, name, str_of(cp.text));
 	for (int32_t i = 0; i < cp.n; i++) {

@@ -9,6 +9,8 @@ from abort_checksums import MISMATCH, flip, start, stop, write
 from abort_index import CONF, read_committed, start_producer
 from lib.clients import producer, send_ok
 from lib.cluster import WEIR, Cluster, expect, expect_eq, main, test, wait_for
+from lib.disk import with_small_disk
+from lib.tier import write_records
 from rolling import Old
 
 
@@ -61,6 +63,39 @@ def checksums_that_a_rollback_outdates_are_no_damage():
         expect(index.name in verify(WEIR, log).stdout, "real damage was not reported")
         start(c)
         expect_eq(read_committed(c), list("bcdef"), "the committed records after real damage")
+
+
+@test
+def log_starts_that_an_older_release_could_not_record_are_no_loss():
+    """After its checkpoints have failed, it frees the journal and writes the clean marker."""
+    def story(c, disk):
+        c.create("t", [[1, 2]], internal_segment_bytes=16384, flush_ack="fsync")
+        c.create("x" * 240, [[1, 2]] * 100)    # for large checkpoints
+        write_records(c, "t", range(60))
+        stop(c)
+        root = Path(disk.path)
+        checkpoint, first = root / "log-start-offset-checkpoint", root / f"t-0/{0:020}.log"
+        written_ns = checkpoint.stat().st_mtime_ns
+        c.program = Old.program
+        c.restart(1)
+        c.program = WEIR
+        c.wait_isr("t", [1, 2])
+        p, journal = producer(c), root / ".weir_journal"
+        wait_for(lambda: send_ok(p, "t", b"x") and journal.exists(), 30, "a journal")
+        c.weir("configs", "set", "topics/t", "retention.ms=1")
+        wait_for(lambda: not first.exists(), 30, "retention")
+        disk.fill(leave=16384)    # enough to close the logs
+        stop(c)
+        expect_eq(checkpoint.stat().st_mtime_ns, written_ns, "the time of the log starts")
+        expect((root / ".kafka_cleanshutdown").exists(), "the stop left no clean marker")
+        disk.free()
+        c.restart(1)
+        c.wait_isr("t", [1, 2])
+        expect("segments are gone" not in c.log_text(1), "retention was taken for a loss")
+    with_small_disk(1, 64, story, brokers=2, conf={
+        "log.dir.free.bytes.min": 1 << 20, "log.journal.bytes": 1 << 20,
+        "log.retention.check.interval.ms": 100,
+        "replica.high.watermark.checkpoint.interval.ms": 3600000})
 
 
 if __name__ == "__main__":
