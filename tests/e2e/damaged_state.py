@@ -460,5 +460,20 @@ def a_damaged_trash_manifest_or_metadata_position_is_reported_and_loses_nothing(
         expect_eq(values(c, "t"), sent, "the restored records")
 
 
+@test
+def a_torn_trash_manifest_is_not_blamed_on_the_disk_alone():
+    with Cluster(1) as c:
+        c.create("t", rf=1)
+        send_values(producer(c), b"x", 2)
+        root = Path(c.log_dir(1, "t")).parent
+        c.weir("topics", "trim", "t", "--before", "1", "--yes")
+        manifest = wait_for(lambda: list(root.glob("*-delete/trash-manifest")), 30, "the trash")[0]
+        stop(c, 1)
+        os.truncate(manifest, 0)    # as after a power failure before its sync
+        c.restart(1)
+        wait_for(lambda: "its entry is deleted" in c.log_text(1), 10, "a warning")
+        expect("power failure" in c.log_text(1), "the warning does not name the likely cause")
+
+
 if __name__ == "__main__":
     main()

@@ -120,8 +120,9 @@ static enum err keep_damaged_entry(struct trash_index *x, const char *name, cons
 		return e;
 	if (!has_records) {
 		log_warn("trash",
-			 LOGDIR_MANIFEST " is damaged, and its entry is deleted: only another "
-					 "replica or a backup can restore these records",
+			 LOGDIR_MANIFEST
+			 " is damaged, or torn by a crash or power failure, and its entry is "
+			 "deleted: only another replica or a backup can restore these records",
 			 F_Z("dir", dir));
 		return ERR_NOT_FOUND;
 	}
@@ -130,8 +131,8 @@ static enum err keep_damaged_entry(struct trash_index *x, const char *name, cons
 		return e;
 	x->has_made_stray = true;
 	log_warn("trash",
-		 LOGDIR_MANIFEST " is damaged, and its entry is kept until it is purged: see weir "
-				 "trash list",
+		 LOGDIR_MANIFEST " is damaged, or torn by a crash or power failure, and its entry "
+				 "is kept until it is purged: see weir trash list",
 		 F_Z("as", path));
 	return ERR_OK; /* without a sync: the next start would repeat it */
 }
