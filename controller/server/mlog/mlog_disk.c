@@ -185,8 +185,17 @@ out:
 	return e;
 }
 
-/* A gap between files means that a file is missing: refused, since the records in it may have been
- * answered. */
+/* A file is missing or truncated: refused, since the records in it may have been answered. */
+static enum err refuse_gap(struct recovery *r, int64_t next_base)
+{
+	text_printf(&r->why,
+		    "%s: records %lld to %lld are missing: there is no file that holds "
+		    "them. Restore the .snapshot or .log file, or set this directory aside "
+		    "and start a controller that still has the metadata",
+		    r->dir, (long long)r->found->end, (long long)next_base - 1);
+	return ERR_CORRUPT;
+}
+
 static enum err read_logs(struct recovery *r, const struct listing *files)
 {
 	int first = 0;
@@ -196,16 +205,10 @@ static enum err read_logs(struct recovery *r, const struct listing *files)
 	 * removal. */
 	while (first + 1 < files->n_logs && files->logs[first + 1] <= r->found->end)
 		first++;
-	if (files->n_logs > 0 && files->logs[first] > r->found->end) {
-		text_printf(&r->why,
-			    "%s: records %lld to %lld are missing: there is no file that holds "
-			    "them. Restore the .snapshot or .log file, or set this directory aside "
-			    "and start a controller that still has the metadata",
-			    r->dir, (long long)r->found->end, (long long)files->logs[first] - 1);
-		return ERR_CORRUPT;
-	}
 	for (int i = first; i < files->n_logs && e == ERR_OK && !r->is_replaced; i++)
-		e = read_log(r, files->logs[i], i + 1 == files->n_logs);
+		e = files->logs[i] > r->found->end
+			    ? refuse_gap(r, files->logs[i])
+			    : read_log(r, files->logs[i], i + 1 == files->n_logs);
 	if (e == ERR_OK && files->n_logs > 0 && (r->is_replaced || r->log_end < r->found->end))
 		e = drop_logs(r, files);
 	return e;

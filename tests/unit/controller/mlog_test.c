@@ -365,6 +365,28 @@ TEST(an_erasure_that_fails_at_any_step_keeps_later_records_and_ends_at_the_next_
 	EXPECT(n_whole >= 4);
 }
 
+/* As after a backup was copied over the directory. */
+TEST(a_gap_between_files_is_refused)
+{
+	uint8_t header[MLOG_HEADER];
+	struct mlogkit r;
+	struct file *f;
+	char path[256];
+
+	mlogkit_init(&r);
+	EXPECT_OK(mlogkit_open(&r));
+	mlogkit_append(&r, 10);
+	mlogkit_close(&r);
+	mlog_path(DIR, MLOG_LOG, 13, path, sizeof(path));
+	mlog_put_header(header, MLOG_LOG, 13);
+	EXPECT_OK(r.fs.env.files->open(&r.fs.env, path, FILE_WRITE | FILE_CREATE, &f));
+	EXPECT_OK(f->ops->writev(f, &(struct file_iov){ header, sizeof(header) }, 1, 0));
+	file_put(f);
+	EXPECT_EQ(mlogkit_open(&r), ERR_CORRUPT);
+	EXPECT(strstr(r.why, "records 10 to 12 are missing") != NULL);
+	mlogkit_fini(&r);
+}
+
 TEST(an_unfinished_snapshot_keeps_no_space)
 {
 	static const char path[] = DIR "/00000000000000000005.snapshot.tmp";
