@@ -77,7 +77,9 @@ enum err lost_start_detect(struct open_job *j, const struct plog_names *names)
 	enum err e;
 
 	p->reconcile.has_lost_start = names->has_lost_start || names->has_doubted_start;
-	p->reconcile.is_loss_certain = names->has_lost_start;
+	/* An older release keeps the file, also after an election or a new copy. */
+	p->reconcile.is_loss_certain =
+		names->has_lost_start && !p->shard->broker->dirs->v[p->dir].had_old_release;
 	if (first <= recorded || (!j->options.clean && has_expired_segment(names, recorded, first)))
 		return ERR_OK;
 	report_gap(j, recorded, first);

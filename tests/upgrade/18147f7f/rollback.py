@@ -98,5 +98,20 @@ def log_starts_that_an_older_release_could_not_record_are_no_loss():
         "replica.high.watermark.checkpoint.interval.ms": 3600000})
 
 
+@test
+def a_loss_that_an_older_release_has_accepted_needs_no_second_election():
+    with Cluster() as c:
+        c.create("t", [[1, 2, 3]])
+        write_records(c, "t", range(3))
+        c.weir("local", "down")
+        for broker in c.brokers:
+            Path(c.log_dir(broker, "t"), "lost-start").touch()
+        for c.program in Old.program, WEIR:
+            c.weir("local", "up")
+            c.refresh()
+            c.wait_isr("t", [1, 2, 3])
+            c.weir("local", "down")
+
+
 if __name__ == "__main__":
     main()
