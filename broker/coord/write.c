@@ -13,7 +13,8 @@
 #define COMMIT_TIMEOUT_MS 5000             /* offsets.commit.timeout.ms */
 
 static void flush_gathered(struct nudge *);
-static enum kerr append(struct coord *, int64_t *end);
+static enum kerr append_gathered(struct coord *, int64_t *end);
+static enum kerr append_batch(struct coord *, struct batch_builder, int64_t *end);
 static void free_batch(struct coord *);
 static void overdue(void *arg);
 
@@ -124,26 +125,35 @@ void coord_batch_begin(struct coord *c, struct coord_batch *aside)
 	c->batch_cap = c->builder.n = 0;
 }
 
+static void restore_gathered(struct coord *c, const struct coord_batch *aside)
+{
+	c->batch = aside->at;
+	c->batch_cap = aside->cap;
+	c->builder = aside->builder;
+}
+
+/* The gathered batch comes back first: an append that moves the high watermark runs other
+ * requests, which add their records to it. */
 enum kerr coord_batch_append(struct coord *c, struct coord_batch *aside, int64_t producer_id,
 			     int16_t producer_epoch, int64_t *end)
 {
+	struct batch_builder own = c->builder;
 	enum kerr e;
 
-	c->builder.head.attributes |= BATCH_TRANSACTIONAL;
-	c->builder.head.producer_id = producer_id;
-	c->builder.head.producer_epoch = producer_epoch;
-	e = append(c, end);
+	own.head.attributes |= BATCH_TRANSACTIONAL;
+	own.head.producer_id = producer_id;
+	own.head.producer_epoch = producer_epoch;
+	restore_gathered(c, aside);
+	e = append_batch(c, own, end);
 	c->has_queued_requests |= e == COORD_LOG_PENDING;
-	coord_batch_cancel(c, aside);
+	mem_free(own.at);
 	return e;
 }
 
 void coord_batch_cancel(struct coord *c, struct coord_batch *aside)
 {
 	free_batch(c);
-	c->batch = aside->at;
-	c->batch_cap = aside->cap;
-	c->builder = aside->builder;
+	restore_gathered(c, aside);
 }
 
 /* ---- the log --------------------------------------------------------------------------------- */
@@ -181,7 +191,7 @@ static void flush(struct coord *c)
 	enum kerr e;
 
 	move_writes(&c->gathered, &c->leaving);
-	if ((e = append(c, &end)) == COORD_LOG_PENDING) {
+	if ((e = append_gathered(c, &end)) == COORD_LOG_PENDING) {
 		move_writes(&c->leaving, &c->gathered);
 		return;
 	}
@@ -259,25 +269,33 @@ void coord_write_resume(struct coord *c, struct coord_write *w, int64_t end)
 		timer_after_ms(c->env, &c->overdue, COMMIT_TIMEOUT_MS);
 }
 
-/* Kafka's clients know three answers of a coordinator that cannot write, and what to do then. */
-static enum kerr append(struct coord *c, int64_t *end)
+static enum kerr append_gathered(struct coord *c, int64_t *end)
 {
-	struct batch_builder unfinished = c->builder;
-	size_t n = batch_builder_finish(&c->builder);
-	enum err e = ERR_NOSPACE;
+	struct batch_builder gathered = c->builder;
+	enum kerr e;
 
 	c->builder.n = 0;
+	if ((e = append_batch(c, gathered, end)) == COORD_LOG_PENDING)
+		c->builder = gathered;
+	else if (c->batch_cap > BATCH_BYTES_KEPT && c->builder.n == 0)
+		free_batch(c); /* large batches are rare */
+	return e;
+}
+
+/* Kafka's clients know three errors of a coordinator that cannot write, and how to react. */
+static enum kerr append_batch(struct coord *c, struct batch_builder builder, int64_t *end)
+{
+	size_t n = batch_builder_finish(&builder);
+	enum err e = ERR_NOSPACE;
+
 	if (replica_has_enough(&c->p->replica))
-		e = partition_append_internal(c->p, c->batch, n, end);
+		e = partition_append_internal(c->p, builder.at, n, end);
 	else
 		suspects_note_refusal(c->p, OUTAGE_MIN_ISR);
 	if (e == ERR_PENDING) {
-		c->builder = unfinished;
 		wait_for_log(c);
 		return COORD_LOG_PENDING;
 	}
-	if (c->batch_cap > BATCH_BYTES_KEPT && c->builder.n == 0)
-		free_batch(c); /* one large group is no habit */
 	if (e == ERR_LIMIT)
 		return KERR_UNKNOWN_SERVER_ERROR;
 	if (plog_is_shortage(e))
