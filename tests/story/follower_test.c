@@ -65,7 +65,7 @@ static bool do_leader(struct folworld *w, const struct words *x)
 	return true;
 }
 
-/* 5x1, hw=3, start=2, at=7, error=NAME, refused=NAME, damaged, diverge=1/5 */
+/* 5x1, hw=3, start=2, at=7, error=NAME, refused=NAME, damaged, holes, diverge=1/5 */
 static bool take_item(struct fol_answer *a, const char *z)
 {
 	int64_t n;
@@ -83,6 +83,8 @@ static bool take_item(struct fol_answer *a, const char *z)
 		return error_of(z + 8, &a->refused);
 	if (strcmp(z, "damaged") == 0)
 		return a->is_damaged = true;
+	if (strcmp(z, "holes") == 0)
+		return a->has_holes = true;
 	if (sscanf(z, "diverge=%d/%ld", &epoch, &n) == 2) {
 		a->diverging_epoch = epoch;
 		a->diverging_end = n;

@@ -305,6 +305,7 @@ bool fol_answer(struct folworld *w, int32_t leader, const struct fol_answer *a)
 		part.error_code = a->error;
 		part.high_watermark = part.last_stable_offset = a->high_watermark;
 		part.log_start_offset = a->log_start;
+		part.has_holes = a->has_holes;
 		part.diverging_epoch.epoch = a->diverging_epoch;
 		part.diverging_epoch.end_offset = a->diverging_end;
 		part.records.at = bytes;

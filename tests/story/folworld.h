@@ -48,7 +48,7 @@ struct fol_answer { /* to a fetch, about one partition */
 	int32_t diverging_epoch;
 	int64_t diverging_end;
 	int16_t error, refused; /* of the partition, of the whole fetch */
-	bool is_damaged;
+	bool is_damaged, has_holes;
 };
 
 void fol_init(struct folworld *, struct text *tale);

@@ -444,17 +444,17 @@ static int64_t find_batch_start(struct plog *log, int64_t offset)
 }
 
 /* The leader may have records where this log has a gap, as after damage to a base offset.  So a
- * follower that diverges within a gap fetches again from its start. */
+ * follower that diverges within a gap, or just behind it, fetches again from its start. */
 static int64_t find_gap_start(struct plog *log, int64_t offset)
 {
 	int64_t low = plog_start(log), high = offset;
 
-	if (!plog_has_holes(log) || find_next_base(log, offset) <= offset)
+	if (!plog_has_holes(log) || offset <= low || find_next_base(log, offset - 1) < offset)
 		return offset;
 	while (low < high) {
 		int64_t middle = low + (high - low) / 2;
 
-		if (find_next_base(log, middle) > offset)
+		if (find_next_base(log, middle) >= offset)
 			high = middle;
 		else
 			low = middle + 1;
