@@ -17,6 +17,7 @@
 #include "broker/shard/serve/txn_verify.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/tasks/move.h"
+#include "broker/shard/tasks/retention.h"
 #include "broker/shard/tier/tier_task.h"
 #include "broker/shard/tier/local_log.h"
 #include "broker/shard/trash/trash_put.h"
@@ -189,6 +190,7 @@ const struct partition_listener partition_listeners[] = {
 	{ .failed = report_offline, .freed = replica_report_free },
 	{ .freed = reconcile_free },
 	{ .became_leader = lost_start_forget },
+	{ .start_saved = retention_resume_purge },
 	{ .dropped = copy_state_note_dropped },
 	{ .freed = partition_open_free },
 	{ .became_leader = txn_orphans_find,

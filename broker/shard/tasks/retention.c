@@ -67,7 +67,7 @@ static void on_purged(struct job *job)
 	end_purge(&job->mail);
 }
 
-static void release_files(struct partition *p)
+static void start_purge(struct partition *p)
 {
 	bool is_urgent = trash_is_urgent(p->shard->broker, p->dir);
 	struct plog_purge *purge =
@@ -75,7 +75,6 @@ static void release_files(struct partition *p)
 				 p->durable_start.offset);
 	struct purge_job *j;
 
-	plog_close_unused(p->log);
 	if (!purge)
 		return;
 	j = mem_alloc(sizeof(*j));
@@ -86,6 +85,19 @@ static void release_files(struct partition *p)
 	p->discarding.is_retaining = true;
 	p->n_jobs++;
 	partition_submit(p, &j->job);
+}
+
+static void release_files(struct partition *p)
+{
+	plog_close_unused(p->log);
+	start_purge(p);
+}
+
+void retention_resume_purge(struct partition *p)
+{
+	if (is_served(p) && !p->shard->is_stopping && !p->discarding.is_retaining &&
+	    !plog_is_lent(p->log))
+		start_purge(p);
 }
 
 /* ---- the steps ------------------------------------------------------------------------------- */
