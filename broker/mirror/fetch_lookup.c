@@ -1,6 +1,7 @@
 /* fetch_lookup.c - asks the source for its partitions' leaders, log starts, ends and configs. */
 #include "broker/mirror/fetch_priv.h"
 #include "common/base/text.h"
+#include "common/client/routes.h"
 #include "kafka/apis.h"
 #include "kafka/describe_configs.h"
 #include "kafka/list_offsets.h"
@@ -15,6 +16,7 @@
 /* A leader that is cut off from its cluster goes on responding, and only other brokers know. */
 #define REFRESH_MS 10000
 #define REFRESH_TIMEOUT_MS 2000
+#define SURVEY_MS 2000
 #define AT_LATEST (-1)
 #define AT_EARLIEST (-2)
 
@@ -39,7 +41,7 @@ static const void *build_metadata(struct source_call *call, int16_t version)
 	(void)version;
 	strmap_init(&names, f->by_source_id.seed);
 	LIST_FOR (mp, &f->partitions, struct mirror_partition, node)
-		if (line == &f->refresh ? fetch_needs_source(mp) : mp->place == PLACE_SEEKING)
+		if (line == &f->lookup ? mp->place == PLACE_SEEKING : fetch_needs_source(mp))
 			strmap_put(&names, mp->partition->topic, mp);
 	in->allow_auto_topic_creation = false;
 	in->topics = schema_new(&metadata_request_topic_schema, mem, (int32_t)names.n + 1);
@@ -50,14 +52,20 @@ static const void *build_metadata(struct source_call *call, int16_t version)
 	return in;
 }
 
+static bool is_recreated(const struct mirror_partition *mp, const struct metadata_response_topic *t)
+{
+	return !uuid_is_zero(t->topic_id) && !uuid_is_zero(mp->source_topic_id) &&
+	       !uuid_eq(t->topic_id, mp->source_topic_id);
+}
+
 static void take_leader(struct mirror_partition *mp, const struct metadata_response_topic *t,
 			const struct metadata_response_partition *row)
 {
 	struct copier *c = &mp->copier;
 	struct copy_view view = fetch_make_view(mp);
 
-	if (!uuid_is_zero(t->topic_id) && !uuid_is_zero(mp->source_topic_id) &&
-	    !uuid_eq(t->topic_id, mp->source_topic_id)) {
+	mp->listed_epoch = row->leader_epoch;
+	if (is_recreated(mp, t)) {
 		fetch_back_off(mp);
 		copier_lose_leader(c, COPIER_WAITS_FOR_DETACH, view.now_ms);
 	} else if (copier_take_leader(c, &view, row->leader_id, row->leader_epoch)) {
@@ -89,9 +97,12 @@ static void take_topic(struct fetcher *f, const struct metadata_response_topic *
 
 static void take_metadata(struct fetcher *f, const struct metadata_response *out)
 {
-	for (int32_t i = 0; i < out->n_topics; i++)
+	for (int32_t i = 0; i < out->n_topics; i++) {
 		if (!str_null(out->topics[i].name))
 			take_topic(f, &out->topics[i]);
+		f->doubts_leaders |= out->topics[i].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION ||
+				     routes_omits_replica(out, &out->topics[i]);
+	}
 	if (out->n_brokers > 0) {
 		uint32_t n = (uint32_t)out->n_brokers;
 
@@ -124,9 +135,57 @@ static void on_refresh_response(struct source_call *call, enum err e, const void
 	f->n_rotations++;
 	f->next_broker = f->spare_broker;
 	f->spare_broker = SOURCE_ANY_BROKER;
-	if (!e)
+	if (!e) {
+		f->doubts_leaders = false;
 		take_metadata(f, response);
+	}
 	fetcher_send_due(f);
+}
+
+static bool has_later_leader(struct fetcher *f, const struct metadata_response_topic *t)
+{
+	for (int32_t i = 0; !str_null(t->name) && !t->error_code && i < t->n_partitions; i++) {
+		const struct mirror_partition *mp = fetcher_find(f, t->name, (struct uuid){ { 0 } },
+								 t->partitions[i].partition_index);
+
+		if (!mp || !fetch_needs_source(mp) || is_recreated(mp, t) ||
+		    t->partitions[i].leader_id < 0)
+			continue;
+		if (mp->copier.broker < 0 || t->partitions[i].leader_epoch > mp->listed_epoch)
+			return true;
+	}
+	return false;
+}
+
+/* The address may be that of a fenced broker, so only a later response counts. */
+static void on_survey_response(struct source_call *call, enum err e, const void *response)
+{
+	struct fetcher *f = CONTAINER_OF(call, struct fetcher, survey.call);
+	const struct metadata_response *out = response;
+	bool is_later = false;
+
+	f->survey.is_busy = false;
+	for (int32_t i = 0; !e && !is_later && i < out->n_topics; i++)
+		is_later = has_later_leader(f, &out->topics[i]);
+	if (is_later)
+		take_metadata(f, out);
+	fetcher_send_due(f);
+}
+
+/* Refreshes go to the listed brokers, but a broker that is cut off may list only itself. */
+static void send_survey(struct fetcher *f, int64_t now_ms)
+{
+	int32_t n = f->source && f->doubts_leaders ? source_count_addresses(f->source) : 0;
+
+	if (n == 0 || f->survey.is_busy)
+		return;
+	if (now_ms < f->survey_ms) {
+		fetcher_wake_at(f, f->survey_ms * 1000);
+		return;
+	}
+	f->survey_ms = now_ms + SURVEY_MS;
+	f->survey.call.broker = SOURCE_ADDRESS((int32_t)(f->n_surveys++ % (uint32_t)n));
+	line_send(&f->survey);
 }
 
 void lookup_init_metadata(struct fetcher *f)
@@ -145,12 +204,16 @@ void lookup_init_metadata(struct fetcher *f)
 	call.done = on_refresh_response;
 	call.timeout_ms = REFRESH_TIMEOUT_MS;
 	line_init(&f->refresh, f, NULL, call);
+	call.done = on_survey_response;
+	line_init(&f->survey, f, NULL, call);
+	f->doubts_leaders = false;
 }
 
 void lookup_fini_metadata(struct fetcher *f)
 {
 	line_fini(&f->lookup);
 	line_fini(&f->refresh);
+	line_fini(&f->survey);
 }
 
 /* A broker that hangs, or that is being reconnected to, fails its request only after seconds.  Its
@@ -181,6 +244,7 @@ void lookup_send_metadata(struct fetcher *f)
 		move_queue(&f->sought, &f->seeking);
 		line_send(&f->lookup);
 	}
+	send_survey(f, now_ms);
 	if (!f->source || f->refresh.is_busy)
 		return;
 	if (now_ms < f->refresh_ms) {

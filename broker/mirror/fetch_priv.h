@@ -57,6 +57,7 @@ struct mirror_partition {
 	int64_t wake_ms, backoff_ms, ranged_ms, stopped_ms;
 	int32_t epoch_needed; /* while raising: the leader epoch must be higher */
 	bool is_out_of_range; /* the copier waits for the range; otherwise only the lag does */
+	int32_t listed_epoch; /* the leader epoch in the last Metadata that was taken */
 	int64_t range_start;
 	enum mirror_partition_state logged;
 
@@ -129,6 +130,10 @@ struct fetcher {
 	int64_t refresh_ms;
 	int32_t next_broker, spare_broker; /* for the next refresh, and the one after a failure */
 	uint32_t n_rotations;
+	struct fetch_line survey; /* Metadata for all, from each known address in turn */
+	int64_t survey_ms;
+	uint32_t n_surveys;
+	bool doubts_leaders; /* the source does not list a topic, or the broker of a replica */
 	char problem[SOURCE_WHY_MAX]; /* of the last failed request */
 	struct epoch_raise *raise;    /* in flight, or NULL */
 

@@ -146,7 +146,7 @@ const char *source_get_problem(const struct source *s)
 
 int32_t source_count_addresses(const struct source *s)
 {
-	return s->routes.n;
+	return i32_min(s->routes.n, SOURCE_ADDRESSES_MAX);
 }
 
 bool source_accept_metadata(struct source *s, const struct metadata_response *out, struct text *why)

@@ -14,6 +14,7 @@
 
 #define SOURCE_ANY_BROKER (-1)
 #define SOURCE_ADDRESS(i) (-2 - (i)) /* as a broker: one of source_count_addresses */
+#define SOURCE_ADDRESSES_MAX 64
 #define SOURCE_WHY_MAX 512
 
 struct sasl_provider_ops;
@@ -54,7 +55,8 @@ void source_cancel(struct source_call *); /* no done follows; fine if it is not 
 /* Why the last connection or call failed, with the way out and without credentials; empty after a
  * success. */
 const char *source_get_problem(const struct source *);
-/* The bootstrap addresses, and those of all brokers that the source has ever listed. */
+/* The bootstrap addresses, and those of all brokers that the source has ever listed; at most
+ * SOURCE_ADDRESSES_MAX. */
 int32_t source_count_addresses(const struct source *);
 /* How many connections have ended.  A source cannot restart without raising it. */
 int64_t source_count_disconnects(const struct source *);

@@ -122,7 +122,8 @@ int64_t source_count_disconnects(const struct source *s)
 
 static void close_link(struct source_link *l)
 {
-	l->source->n_disconnects += l->peer != NULL;
+	/* An address that was only tried says nothing about the brokers that are in use. */
+	l->source->n_disconnects += l->peer && (l->is_ready || l->broker >= SOURCE_ANY_BROKER);
 	peer_client_free(l->peer);
 	l->peer = NULL;
 	l->is_ready = false;

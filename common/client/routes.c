@@ -195,6 +195,33 @@ int32_t routes_find_leader(const struct routes *r, struct str topic, int32_t par
 	return t && partition >= 0 && partition < t->n ? t->v[partition].id : ROUTES_NO_BROKER;
 }
 
+static bool lists_broker(const struct metadata_response *m, int32_t id)
+{
+	for (int32_t i = 0; i < i32_min(m->n_brokers, ROUTES_BROKERS_MAX); i++)
+		if (m->brokers[i].node_id == id)
+			return true;
+	return false;
+}
+
+bool routes_omits_replica(const struct metadata_response *m,
+			  const struct metadata_response_topic *t)
+{
+	for (int32_t i = 0; i < t->n_partitions; i++)
+		for (int32_t j = 0; j < t->partitions[i].n_replica_nodes; j++)
+			if (!lists_broker(m, t->partitions[i].replica_nodes[j]))
+				return true;
+	return false;
+}
+
+int64_t routes_sum_epochs(const struct metadata_response_topic *t)
+{
+	int64_t sum = 0;
+
+	for (int32_t i = 0; i < t->n_partitions; i++)
+		sum += i32_max(t->partitions[i].leader_epoch, 0);
+	return sum;
+}
+
 /* ---- errors ---------------------------------------------------------------------------------- */
 
 /* A repeated write may undo another client's change.  DeleteRecords cannot, as long as it names

@@ -41,6 +41,12 @@ void routes_learn_coordinators(struct routes *, int version,
 			       const struct find_coordinator_response *);
 void routes_forget_leaders(struct routes *);
 
+/* Whether the response omits the broker of one of the topic's replicas.  That broker may be down.
+ * It may also have replaced the leader, if the responding broker is cut off from its cluster. */
+bool routes_omits_replica(const struct metadata_response *, const struct metadata_response_topic *);
+/* The sum of the topic's leader epochs, which every election raises. */
+int64_t routes_sum_epochs(const struct metadata_response_topic *);
+
 const struct peer_addr *routes_find_broker(const struct routes *, int32_t id); /* or NULL */
 /* ROUTES_NO_BROKER if none is known. */
 int32_t routes_find_leader(const struct routes *, struct str topic, int32_t partition);

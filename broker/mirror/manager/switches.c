@@ -3,6 +3,7 @@
 #include "broker/mirror/manager/requests.h"
 #include "broker/mirror/manager/round.h"
 #include "broker/mirror/manager/topics.h"
+#include "common/client/routes.h"
 #include "common/wire/kerr.h"
 #include "kafka/apis.h"
 #include "kafka/list_offsets.h"
@@ -12,7 +13,6 @@
 #define PAUSE_SWITCHING_MS 300
 #define PAUSE_MAX_MS 10000
 #define SECOND_OPINION_MS 5000 /* a dead host delays a promotion by this much */
-#define SECOND_OPINIONS_MAX 64
 #define LATEST_OFFSET (-1)
 #define CONSUMER (-1) /* as a replica id: ListOffsets returns the high watermark */
 #define DEBUGGER (-2) /* it returns the log's end */
@@ -135,17 +135,6 @@ static void begin_failover(struct mirror_task *t)
 		task_skip_steps(t);
 }
 
-static bool lists_replicas(const struct metadata_response *r,
-			   const struct metadata_response_partition *p)
-{
-	int32_t n_listed = 0;
-
-	for (int32_t i = 0; i < p->n_replica_nodes; i++)
-		for (int32_t j = 0; j < r->n_brokers; j++)
-			n_listed += r->brokers[j].node_id == p->replica_nodes[i];
-	return n_listed >= p->n_replica_nodes;
-}
-
 static void on_confirmation(struct task_call *c, const void *response)
 {
 	const struct metadata_response *r = response;
@@ -170,9 +159,9 @@ static void on_confirmation(struct task_call *c, const void *response)
 				continue;
 			topic->source_leaders[index] = in->partitions[j].leader_id;
 			topic->source_epochs[index] = in->partitions[j].leader_epoch;
-			if (topic->copy->mirror->state == TOPIC_STATE(STOPPING))
-				round->doubts_leaders |= !lists_replicas(r, &in->partitions[j]);
 		}
+		if (topic->copy->mirror->state == TOPIC_STATE(STOPPING))
+			round->doubts_leaders |= routes_omits_replica(r, in);
 	}
 }
 
@@ -347,7 +336,7 @@ static void on_second_opinion(struct task_call *c, const void *response)
 static void seek_later_leaders(struct mirror_task *t)
 {
 	const struct mirror_round *round = t->round;
-	int32_t n = i32_min(source_count_addresses(t->manager->source), SECOND_OPINIONS_MAX);
+	int32_t n = source_count_addresses(t->manager->source);
 
 	for (int32_t i = 0; round->doubts_leaders && i < n; i++) {
 		struct task_call *c = task_call_new(t, on_second_opinion, NULL);

@@ -57,6 +57,7 @@ struct mirror_manager {
 	struct source *source;
 	struct mirror_source_broker *brokers;
 	int32_t n_brokers;
+	int64_t survey_ms; /* topics.c: when all addresses may be asked again */
 	struct map peers; /* this cluster's brokers, by id */
 	struct mirror_task tasks[MIRROR_TASKS];
 	struct strmap source_topics; /* topics.c */

@@ -13,6 +13,7 @@
 #include "broker/mirror/manager/requests.h"
 #include "broker/mirror/manager/source_offsets.h"
 #include "common/base/uuid_pb.h"
+#include "common/client/routes.h"
 #include "common/meta/mirror_coverage.h"
 #include "common/meta/topic_names.h"
 #include "common/wire/kerr.h"
@@ -25,12 +26,15 @@
 #define PAUSE_MAX_MS 5000
 #define CONFIGS_MS_PER_TOPIC 10
 #define CONFIGS_MAX_MS 60000
+#define SURVEY_MS 10000
+#define SURVEY_TIMEOUT_MS 2000
 
 struct source_topic {
 	bool is_selected;
-	bool is_listed; /* in this round; then the next three fields hold */
+	bool is_listed; /* in this round; then the next four fields hold */
 	struct uuid id;
 	int32_t n_partitions, leader;
+	int64_t epoch_sum;
 	enum mirror_sighting sighting; /* if there is a copy */
 	int32_t n_sightings[SIGHTINGS];
 	struct mirror_doubt doubt;
@@ -40,8 +44,9 @@ struct source_topic {
 	struct str name;
 };
 struct topics_round {
-	struct task_list queues;  /* of source_topic, by broker, for their configs */
-	struct task_list doubted; /* source_topic */
+	struct task_list queues;   /* of source_topic, by broker, for their configs */
+	struct task_list doubted;  /* source_topic */
+	struct task_list degraded; /* source_topic: the broker of a replica is not listed */
 	struct task_list changes, config_changes;
 	struct late_writes late_writes;
 	struct task_list start_queues; /* source_offsets.h */
@@ -93,7 +98,8 @@ bool mirror_topic_is_described(const struct mirror_manager *m, const struct imag
 
 /* ---- the list -------------------------------------------------------------------------------- */
 
-static void take_listed(struct mirror_task *t, const struct metadata_response_topic *in)
+static void take_listed(struct mirror_task *t, const struct metadata_response *r,
+			const struct metadata_response_topic *in)
 {
 	struct topics_round *round = t->round;
 	const struct image_topic *copy;
@@ -106,6 +112,9 @@ static void take_listed(struct mirror_task *t, const struct metadata_response_to
 	s->is_listed = true;
 	s->id = in->topic_id;
 	s->n_partitions = in->n_partitions;
+	s->epoch_sum = routes_sum_epochs(in);
+	if (s->is_selected && routes_omits_replica(r, in))
+		task_list_add(&t->arena, &round->degraded, s);
 	s->sighting = copy ? mirror_sight_topic(copy, in) : SIGHTING_UNKNOWN;
 	if (!copy || s->sighting == SIGHTING_SAME)
 		s->seen_disconnects = source_count_disconnects(t->manager->source);
@@ -136,7 +145,7 @@ static void on_list(struct task_call *c, const void *response)
 		s->sighting = SIGHTING_UNKNOWN;
 	}
 	for (int32_t i = 0; i < r->n_topics; i++) {
-		take_listed(t, &r->topics[i]);
+		take_listed(t, r, &r->topics[i]);
 		n_partitions += r->topics[i].n_partitions;
 	}
 	t->pause_ms = i64_min(PAUSE_MIN_MS + n_partitions, PAUSE_MAX_MS);
@@ -567,7 +576,55 @@ static void note_late_writes(struct mirror_task *t)
 	late_writes_note_problems(t, &round->late_writes);
 }
 
+static void on_survey(struct task_call *c, const void *response)
+{
+	const struct metadata_response *r = response;
+
+	for (int32_t i = 0; r && i < r->n_topics; i++) {
+		const struct metadata_response_topic *in = &r->topics[i];
+		const struct source_topic *s =
+			in->name.n ? strmap_find(&c->task->manager->source_topics, in->name) : NULL;
+
+		if (s && uuid_eq(s->id, in->topic_id) && routes_sum_epochs(in) > s->epoch_sum) {
+			(void)mirror_note_brokers(c->task, r);
+			return;
+		}
+	}
+}
+
+/* A broker that is cut off may list only itself, and would hide new topics and commits for good.
+ * The next rounds use the list of a broker that knows later leaders. */
+static void survey_addresses(struct mirror_task *t)
+{
+	const struct topics_round *round = t->round;
+	struct mirror_manager *m = t->manager;
+	struct str *names;
+
+	if (round->degraded.n == 0 || env_mono_ms(m->env) < m->survey_ms)
+		return;
+	m->survey_ms = env_mono_ms(m->env) + SURVEY_MS;
+	names = arena_must(&t->arena, sizeof(*names) * (size_t)round->degraded.n);
+	for (int32_t i = 0; i < round->degraded.n; i++)
+		names[i] = ((const struct source_topic *)round->degraded.v[i])->name;
+	for (int32_t i = 0; i < source_count_addresses(m->source); i++) {
+		struct task_call *c = task_call_new(t, on_survey, NULL);
+
+		c->is_optional = true;
+		c->source.timeout_ms = SURVEY_TIMEOUT_MS;
+		mirror_request_metadata(c, SOURCE_ADDRESS(i), names, round->degraded.n);
+	}
+}
+
 mirror_step *const mirror_topic_steps[] = {
-	list_topics,     plan_topics,  describe_topics,    read_log_starts,  send_changes,
-	ask_all_brokers, judge_topics, read_promoted_ends, note_late_writes, NULL,
+	list_topics,
+	plan_topics,
+	describe_topics,
+	read_log_starts,
+	send_changes,
+	ask_all_brokers,
+	judge_topics,
+	read_promoted_ends,
+	note_late_writes,
+	survey_addresses,
+	NULL,
 };
