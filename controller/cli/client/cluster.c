@@ -263,14 +263,26 @@ static bool route_part(struct cli *cli, struct cluster_part *p, int64_t timeout_
 	return !p->err;
 }
 
-static void learn_from_response(struct cluster *c, const struct kafka_call *call)
+static void learn_from_metadata(struct cluster *c, const struct metadata_response *m)
 {
-	if (call->key != API_METADATA || !routes_learn_brokers(&c->routes, call->out))
+	if (!routes_learn_brokers(&c->routes, m))
 		return;
-	(void)routes_learn_leaders(&c->routes, call->out);
+	(void)routes_learn_leaders(&c->routes, m);
 	identify_listener(c);
 	c->has_addresses = true;
 	c->next_lookup_ms = cli_now_ms() + LOOKUP_PAUSE_MS;
+}
+
+static void learn_from_response(struct cluster *c, const struct kafka_call *call)
+{
+	if (call->key == API_METADATA)
+		learn_from_metadata(c, call->out);
+}
+
+void cluster_prefer_broker(struct cli *cli, struct addr at, const struct metadata_response *m)
+{
+	store_address(&cli->cluster->preferred, at);
+	learn_from_metadata(cli->cluster, m);
 }
 
 static void learn_from_part(struct cluster *c, const struct cluster_part *p, int64_t timeout_ms)

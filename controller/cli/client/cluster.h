@@ -22,6 +22,8 @@ void cluster_close(struct cluster *);
 const char *cluster_get_suffix(const struct cli *);
 /* The address at index `first` is tried first. */
 void cluster_set_bootstrap(struct cli *, const struct broker_addresses *, int first);
+/* Makes the broker that sent this Metadata the first choice, and learns from the response. */
+void cluster_prefer_broker(struct cli *, struct addr, const struct metadata_response *);
 /* Supplies the leaders, the brokers in service, and the addresses of fenced brokers. */
 void cluster_set_image(struct cli *, const struct image *);
 /* For a cluster that may be an older Kafka: from now on a call's version is an upper limit. */

@@ -4,6 +4,7 @@
 
 #include "common/wire/kerr.h"
 #include "controller/cli/client/dispatch.h"
+#include "controller/cli/client/stale_metadata.h"
 #include "kafka/offset_for_leader_epoch.h"
 
 #include <stdlib.h>
@@ -18,6 +19,8 @@ static int ask_any_broker(struct cluster_probe *p, struct kafka_call call)
 	struct cluster_part part = { .broker = CLUSTER_ANY_BROKER, .call = call };
 	enum err e = cluster_send(p->cli, &part, CLUSTER_REQUEST_MS);
 
+	if (!e && call.key == API_METADATA)
+		(void)stale_metadata_replace(p->cli, &part);
 	p->at = part.to;
 	if (!e)
 		return CLI_OK;

@@ -3,6 +3,7 @@
 
 #include "common/wire/kerr.h"
 #include "controller/cli/client/connection_pool.h"
+#include "controller/cli/client/stale_metadata.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -130,6 +131,8 @@ static bool load_metadata(void *arg)
 			    "not %s",
 			    cli_z(&c->cli, out->cluster_id), cli_z(&c->cli, cluster_id));
 	c->has_responded = true;
+	if (!c->has_surveyed)
+		c->has_surveyed = stale_metadata_replace(&c->cli, &p);
 	return out->n_topics == 1 ? take_topic(c, out->topics)
 				  : verify_session_check_code(c, KERR_UNKNOWN_SERVER_ERROR, "");
 }

@@ -20,6 +20,7 @@ struct verify_session {
 	char why[768];
 	bool is_final;     /* a retry cannot help */
 	bool has_responded; /* to Metadata, with the right cluster id */
+	bool has_surveyed;  /* the other addresses, for later leaders */
 };
 
 void verify_session_init(struct verify_session *, const struct cli *owner, const char *name);
