@@ -304,6 +304,12 @@ def segments_that_were_removed_after_a_kill_are_fetched_again():
         start_alone(c, 1)
         expect_oldest_records_after_a_kill(c, {"t": sent})
         expect_eq(list(Path(c.dir).rglob("doubted-start")), [], "the files that are left")
+        c.kill(1)  # no checkpoint counts for the new log yet
+        c.wait_isr("t", [2, 3])
+        remove_oldest_segments(c, 1, "t")
+        start(c)
+        lead_with(c, "t", 1)
+        expect_eq(len(values(c, "t")), len(sent), "the records after a second removal")
 
 
 @test

@@ -24,13 +24,14 @@ static int64_t find_first_base(const struct plog_names *names)
 	return -1;
 }
 
-/* The log starts here or earlier, as far as the broker has recorded it.  INT64_MAX: unknown. */
+/* The log starts here or earlier, as far as the broker has recorded it: a log without a valid row
+ * in the checkpoint has a marker, or starts at 0.  INT64_MAX: unknown. */
 static int64_t find_recorded_start(const struct open_job *j, const struct plog_names *names)
 {
 	int64_t start = i64_max(j->options.start_offset, j->remote_end);
 	const struct found *marker = plog_names_last(names, ".start", INT64_MAX);
 
-	if (!j->found || j->left != LEFT_OURS || !j->found->is_checkpointed ||
+	if (!j->found || j->is_staged || (j->options.clean && !j->found->is_checkpointed) ||
 	    !j->p->shard->broker->dirs->v[j->p->dir].has_checked_starts)
 		return INT64_MAX;
 	return marker && !j->options.clean ? i64_max(start, marker->base) : start;
