@@ -292,6 +292,7 @@ static void take_offset(struct source_link *link, struct mirror_partition *mp,
 {
 	struct copy_view view = fetch_make_view(mp);
 
+	view.response_age_ms = view.now_ms - link->range.sent_ms;
 	if (r->error_code != KERR_NONE || r->offset < 0) {
 		copier_take_error(&mp->copier,
 				  r->error_code != KERR_NONE ? r->error_code

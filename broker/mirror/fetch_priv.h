@@ -94,6 +94,7 @@ struct source_link {
 	int32_t session_id, session_epoch; /* with epoch 0 the next request is a full one */
 	int16_t session_version;
 	int64_t heard_ms;      /* the session's last response */
+	int64_t heard_age_ms;  /* since its request, at that time */
 	int64_t not_before_us; /* by the bandwidth limit, or the source's quota */
 
 	struct fetch_line range;

@@ -83,9 +83,13 @@ void link_note_position(struct mirror_partition *mp)
 void link_note_silence(struct mirror_partition *mp, const struct copy_view *view)
 {
 	struct copier *c = &mp->copier;
+	struct copy_view then;
 
-	if (mp->is_heard && mp->link->heard_ms > c->contact_ms)
-		copier_note_range(c, view, c->source_start, c->source_end, mp->link->heard_ms);
+	if (!mp->is_heard || mp->link->heard_ms <= c->contact_ms)
+		return;
+	then = *view;
+	then.response_age_ms = mp->link->heard_age_ms;
+	copier_note_range(c, &then, c->source_start, c->source_end, mp->link->heard_ms);
 }
 
 void link_join(struct source_link *link, struct mirror_partition *mp)
@@ -318,6 +322,7 @@ static bool take_partition(struct fetch_line *line, const struct fetch_response_
 	if (!mp || mp->place != PLACE_FETCHING || mp->link != link || mp->stamp != stamp)
 		return true;
 	view = fetch_make_view(mp);
+	view.response_age_ms = view.now_ms - line->sent_ms;
 	link_note_silence(mp, &view);
 	action = copier_take_response(&mp->copier, &view, r);
 	/* An error or a redirection tells no range that silence could confirm. */
@@ -349,10 +354,12 @@ static void take_partitions(struct fetch_line *line, const struct fetch_response
 		delay_link(link, bandwidth_book(f->bandwidth, f->rate, now_us, bytes));
 	if (!has_changes && line->may_wait)
 		delay_link(link, (line->sent_ms + FRUITLESS_MS) * 1000);
-	if (out->throttle_time_ms > 0) /* the source may have left out what it had to say */
+	if (out->throttle_time_ms > 0) { /* the source may have left out partitions */
 		delay_link(link, now_us + i64_min(out->throttle_time_ms, THROTTLE_MAX_MS) * 1000);
-	else if (line == &link->lines[LINE_SESSION])
+	} else if (line == &link->lines[LINE_SESSION]) {
 		link->heard_ms = now_us / 1000;
+		link->heard_age_ms = link->heard_ms - line->sent_ms;
+	}
 }
 
 static void advance_session(struct source_link *link, const struct fetch_response *out)

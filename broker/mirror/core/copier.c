@@ -125,6 +125,19 @@ bool copier_take_leader(struct copier *c, const struct copy_view *v, int32_t lea
 
 /* ---- progress -------------------------------------------------------------------------------- */
 
+/* A response that a cut link has held up tells the source's end from before the cut. */
+static void note_complete(struct copier *c, int64_t at_ms, int64_t age_ms)
+{
+	c->complete_ms = at_ms;
+	c->tombstones_ms = i64_max(c->tombstones_ms, at_ms - age_ms);
+}
+
+static void note_contact(struct copier *c, const struct copy_view *v, int64_t at_ms)
+{
+	c->contact_ms = at_ms;
+	c->contact_age_ms = v->response_age_ms;
+}
+
 /* A paused copy is complete while the ends are equal: if the records differ, it will stop. */
 static void note_progress(struct copier *c, const struct copy_view *v)
 {
@@ -133,16 +146,16 @@ static void note_progress(struct copier *c, const struct copy_view *v)
 	    (c->phase != COPIER_COPYING && v->end != c->source_end))
 		return;
 	if (c->mark_ms != COPIER_NEVER && v->end >= c->mark_end) {
-		c->complete_ms = c->mark_ms;
+		note_complete(c, c->mark_ms, c->mark_age_ms);
 		c->mark_ms = COPIER_NEVER;
 	}
 	if (v->end >= c->source_end) {
-		c->complete_ms = c->contact_ms;
+		note_complete(c, c->contact_ms, c->contact_age_ms);
 	} else if (c->mark_ms == COPIER_NEVER) {
 		c->mark_ms = c->contact_ms;
+		c->mark_age_ms = c->contact_age_ms;
 		c->mark_end = c->source_end;
 	}
-	c->tombstones_ms = i64_max(c->tombstones_ms, c->complete_ms);
 }
 
 void copier_note_range(struct copier *c, const struct copy_view *v, int64_t start, int64_t end,
@@ -152,7 +165,7 @@ void copier_note_range(struct copier *c, const struct copy_view *v, int64_t star
 		return;
 	c->source_start = start;
 	c->source_end = end;
-	c->contact_ms = at_ms;
+	note_contact(c, v, at_ms);
 	note_progress(c, v);
 }
 
@@ -498,7 +511,7 @@ enum copier_action copier_take_response(struct copier *c, const struct copy_view
 	c->source_start = r->log_start_offset;
 	c->source_end = r->high_watermark;
 	c->source_stable = r->last_stable_offset;
-	c->contact_ms = v->now_ms;
+	note_contact(c, v, v->now_ms);
 	if (r->diverging_epoch.end_offset >= 0)
 		return take_diverging_epoch(c, v, r);
 	if (c->phase == COPIER_COMPARING)
@@ -529,7 +542,7 @@ enum copier_action copier_take_range(struct copier *c, const struct copy_view *v
 
 	c->source_start = start;
 	c->source_end = end;
-	c->contact_ms = v->now_ms;
+	note_contact(c, v, v->now_ms);
 	if (asked.offset > end)
 		return note_difference(c, v, end);
 	if (asked.offset < start && c->phase != COPIER_COMPARING)

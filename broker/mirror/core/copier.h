@@ -29,6 +29,7 @@ struct copy_view {
 	bool is_new;                 /* nothing was copied yet, or an operator emptied the log */
 	bool follows_deletions;
 	int64_t now_ms, wall_ms; /* monotonic; since 1970 */
+	int64_t response_age_ms; /* the response at hand may have been on its way for so long */
 	int64_t began_wall_ms;   /* when the copy began from nothing; 0: unknown */
 	/* The header of the first batch that ends at or after `offset`.  ERR_NOT_FOUND: none. */
 	enum err (*read_header)(void *arg, int64_t offset, struct batch *);
@@ -97,6 +98,7 @@ struct copier {
 
 	/* The copy has all that the source had at complete_ms; at mark_ms that took mark_end. */
 	int64_t complete_ms, mark_ms, mark_end;
+	int64_t contact_age_ms, mark_age_ms; /* response_age_ms at those times */
 	int64_t tombstones_ms; /* those that the copy still needs were not compacted before then */
 	bool trusts_retention; /* false after an interruption, which may hide a change of configs */
 	int64_t newest_ms;     /* of the copied records, on the monotonic clock */

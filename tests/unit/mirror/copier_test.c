@@ -492,6 +492,20 @@ TEST(only_an_old_copy_that_finds_a_hole_is_stale)
 	EXPECT_EQ(settle().state, MIRROR_PARTITION_COPYING);
 }
 
+TEST(a_delayed_response_does_not_make_an_old_copy_complete)
+{
+	begin_with_copy(5, 2);
+	w.view.delete_retention_ms = DAY_MS;
+	pass_time(DAY_MS);
+	w.view.response_age_ms = DAY_MS;
+	copier_note_range(&w.copier, view(), 0, w.source.end, w.view.now_ms);
+	w.view.response_age_ms = 0;
+	produce(5, 2);
+	compact_batch(8);
+	pass_time(1);
+	EXPECT_EQ(settle().state, MIRROR_PARTITION_STALE);
+}
+
 /* The hole is older than the copy, so no tombstone in it is needed. */
 TEST(a_slow_first_copy_of_a_log_that_is_no_longer_compacted_is_not_stale)
 {
