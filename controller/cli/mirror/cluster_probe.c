@@ -4,7 +4,7 @@
 
 #include "common/wire/kerr.h"
 #include "controller/cli/client/dispatch.h"
-#include "controller/cli/client/stale_metadata.h"
+#include "controller/cli/mirror/stale_metadata.h"
 #include "kafka/offset_for_leader_epoch.h"
 
 #include <stdlib.h>

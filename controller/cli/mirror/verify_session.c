@@ -3,7 +3,7 @@
 
 #include "common/wire/kerr.h"
 #include "controller/cli/client/connection_pool.h"
-#include "controller/cli/client/stale_metadata.h"
+#include "controller/cli/mirror/stale_metadata.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* stale_metadata.c - see stale_metadata.h. */
-#include "controller/cli/client/stale_metadata.h"
+#include "controller/cli/mirror/stale_metadata.h"
 
 #define SURVEY_MS 2000 /* dead hosts delay the command by this much */
 
