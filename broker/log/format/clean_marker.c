@@ -33,7 +33,7 @@ enum err clean_marker_find(struct env *env, const char *dir, bool *found)
 	return e == ERR_NOT_FOUND || e == ERR_LIMIT ? ERR_OK : e;
 }
 
-enum err clean_marker_take(struct env *env, const char *dir, bool *found, int64_t *broker_epoch)
+enum err clean_marker_read(struct env *env, const char *dir, bool *found, int64_t *broker_epoch)
 {
 	char *text;
 	size_t n;
@@ -49,7 +49,7 @@ enum err clean_marker_take(struct env *env, const char *dir, bool *found, int64_
 				     broker_epoch) != ERR_OK)
 		*broker_epoch = -1;
 	mem_free(text);
-	return clean_marker_remove(env, dir);
+	return ERR_OK;
 }
 
 enum err clean_marker_remove(struct env *env, const char *dir)

@@ -10,9 +10,8 @@
 struct str clean_marker_format(char buf[CLEAN_MARKER_BYTES], int64_t broker_epoch);
 must_check enum err clean_marker_write(struct env *, const char *dir, int64_t broker_epoch);
 must_check enum err clean_marker_find(struct env *, const char *dir, bool *found);
-/* *found, and the broker epoch in it (-1 when it cannot be read).  On ERR_OK the marker is gone
- * from the device. */
-must_check enum err clean_marker_take(struct env *, const char *dir, bool *found,
+/* *found, and the broker epoch in it (-1 when it cannot be read). */
+must_check enum err clean_marker_read(struct env *, const char *dir, bool *found,
 				      int64_t *broker_epoch);
-/* The last step of clean_marker_take, to be retried when that returned ERR_NOSPACE. */
+/* On ERR_OK the marker is gone from the device. */
 must_check enum err clean_marker_remove(struct env *, const char *dir);

@@ -299,7 +299,9 @@ static void write_work(struct job *job)
 			continue;
 		if (r->digest == r->written || !dirs_check(dirs, c->dir))
 			continue;
-		if (k == RECOVERY_POINT || k == HIGH_WATERMARK)
+		if (atomic_load(&dirs->v[c->dir].has_copied_checkpoints))
+			r->err = ERR_NOSPACE;
+		else if (k == RECOVERY_POINT || k == HIGH_WATERMARK)
 			r->err = dirs_remove_clean_marker(dirs, c->dir);
 		if (!r->err)
 			r->err = checkpoint_write(c->env, dirs->v[c->dir].path, names[k], r->v,

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 
+#include "broker/log/format/checkpoint.h"
 #include "broker/log/format/clean_marker.h"
 #include "broker/log/format/meta_properties.h"
 #include "broker/log/format/run_marker.h"
@@ -242,11 +243,28 @@ void dirs_fail(struct dirs *d, int dir)
 		  F_Z("path", d->v[dir].path));
 }
 
+enum err dirs_remove_copied_checkpoints(struct dirs *d, int dir)
+{
+	struct dir *v = &d->v[dir];
+	enum err e;
+
+	if (!atomic_load(&v->has_copied_checkpoints))
+		return ERR_OK;
+	e = small_file_remove(d->env, v->path, CHECKPOINT_RECOVERY_POINT);
+	if (!e && v->has_copied_starts)
+		e = small_file_remove(d->env, v->path, CHECKPOINT_LOG_START);
+	if (!e && !(e = d->env->files->sync_dir(d->env, v->path)))
+		atomic_store(&v->has_copied_checkpoints, false);
+	return e;
+}
+
 enum err dirs_remove_clean_marker(struct dirs *d, int dir)
 {
 	struct dir *v = &d->v[dir];
 	enum err e;
 
+	if (atomic_load(&v->has_copied_checkpoints))
+		return ERR_NOSPACE;
 	if (!atomic_load(&v->has_clean_marker))
 		return ERR_OK;
 	if (!(e = clean_marker_remove(d->env, v->path)))
@@ -313,6 +331,8 @@ void dirs_retry_markers(struct dirs *d, int dir)
 {
 	struct dir *v = &d->v[dir];
 
+	if (dirs_remove_copied_checkpoints(d, dir) == ERR_IO)
+		dirs_fail(d, dir);
 	if (dirs_remove_clean_marker(d, dir) == ERR_OK && atomic_load(&v->lacks_run_marker) &&
 	    atomic_load(&v->free_bytes) > 0 &&
 	    write_marker(d, dir, atomic_load(&d->broker_epoch)) == ERR_OK)

@@ -59,6 +59,10 @@ struct dir {
 	_Atomic bool is_unsettled;    /* the next start must scan: a log was left half way */
 	_Atomic bool is_full;         /* space.h */
 	_Atomic bool has_clean_marker; /* a full disk kept it: no log may change until it is gone */
+	/* Checkpoints of a backup are still on the disk.  Until they are removed, the markers that
+	 * reveal the copy stay unchanged, and no checkpoint is written. */
+	_Atomic bool has_copied_checkpoints;
+	bool has_copied_starts;        /* they include the log starts */
 	_Atomic bool lacks_run_marker; /* there was no space or descriptor to write it */
 	_Atomic int64_t caught_up_bytes; /* while full: stored by followers outside the ISR */
 	_Atomic bool has_strays;      /* -stray directories, for DescribeLogDirs to look for */
@@ -146,6 +150,8 @@ bool dirs_set_full(struct dirs *, int dir, bool is_full); /* true: that is a cha
 /* Removes the clean-shutdown marker if the disk was too full for that at the start; blocks.  Beside
  * that marker, a newer run marker or recovery point would make the directory look like a copy. */
 must_check enum err dirs_remove_clean_marker(struct dirs *, int dir);
+/* At the start, and then only by dirs_retry_markers; blocks. */
+must_check enum err dirs_remove_copied_checkpoints(struct dirs *, int dir);
 /* Retries the changes of markers that lacked space or a descriptor; blocks. */
 void dirs_retry_markers(struct dirs *, int dir);
 /* Under which nothing was lost, in no directory; -1: something may be missing. */

@@ -27,7 +27,7 @@ struct finding {
 };
 static enum err open_one(struct env *, const struct broker_conf *, struct dirs *, int at, char *why,
 			 size_t cap);
-static enum err take_markers(struct env *, struct dir *);
+static enum err take_markers(struct env *, struct dirs *, int at);
 static enum err read_identity(struct env *, const struct broker_conf *, struct dirs *, struct dir *,
 			      char *why, size_t cap);
 static enum err find_all(struct finding *);
@@ -139,7 +139,7 @@ static enum err open_one(struct env *env, const struct broker_conf *c, struct di
 		snprintf(why, cap, "log.dirs: %s is in use by another broker", dir->path);
 	dir->found_as = file_id(env, dir->path);
 	if (e || (e = read_identity(env, c, d, dir, why, cap)) || (e = recover_journal(env, dir)) ||
-	    (e = take_markers(env, dir))) {
+	    (e = take_markers(env, d, at))) {
 		if (e != ERR_IO || c->n_dirs == 1)
 			return e;
 		log_error("dirs",
@@ -158,6 +158,13 @@ static enum err open_one(struct env *env, const struct broker_conf *c, struct di
 	return e;
 }
 
+static bool is_copied_checkpoint(const struct dir *dir, const char *name)
+{
+	return atomic_load(&dir->has_copied_checkpoints) &&
+	       (strcmp(name, CHECKPOINT_RECOVERY_POINT) == 0 ||
+		(dir->has_copied_starts && strcmp(name, CHECKPOINT_LOG_START) == 0));
+}
+
 static enum err find_all(struct finding *f)
 {
 	static const struct {
@@ -174,52 +181,62 @@ static enum err find_all(struct finding *f)
 
 	e = e ? e : f->err;
 	for (size_t i = 0; !e && i < ARRAY_LEN(kept); i++)
-		e = read_offsets(f, kept[i].name, kept[i].field);
+		if (!is_copied_checkpoint(&f->dirs->v[f->dir], kept[i].name))
+			e = read_offsets(f, kept[i].name, kept[i].field);
 	return e;
 }
 
 /* Its files are from different moments, so the recovery points prove nothing: all is scanned. */
-static enum err distrust_copy(struct env *env, struct dir *dir)
+static void distrust_copy(struct dir *dir)
 {
-	enum err e = small_file_remove(env, dir->path, CHECKPOINT_RECOVERY_POINT);
-
+	atomic_store(&dir->has_copied_checkpoints, true);
 	/* It was written over a stopped broker's files.  The log start of a deleted topic would
 	 * remove records of a newer topic with the same name. */
-	if (!e && dir->was_clean)
-		e = small_file_remove(env, dir->path, CHECKPOINT_LOG_START);
+	dir->has_copied_starts = dir->was_clean;
 	log_warn("dirs",
 		 "this directory has files copied from a backup or another broker: its replicas "
 		 "must catch up before they may lead",
 		 F_Z("path", dir->path));
-	return e == ERR_NOSPACE ? ERR_OK : e;
 }
 
-/* The clean-shutdown marker's epoch is written into the run marker at once: a process that never
- * comes to register must not look like a loss.  A copy may have been written over newer segments,
- * so its logs are scanned even after a clean shutdown. */
-static enum err take_markers(struct env *env, struct dir *dir)
+/* A copy may have been written over newer segments, so its logs are scanned even after a clean
+ * shutdown. */
+static enum err read_markers(struct env *env, struct dir *dir)
 {
 	struct run_marker run;
 	int64_t epoch;
-	enum err e = run_marker_read(env, dir->path, &run);
+	enum err e;
 
-	if (e != ERR_OK)
+	if ((e = run_marker_read(env, dir->path, &run)) ||
+	    (e = clean_marker_read(env, dir->path, &dir->was_clean, &epoch)))
 		return e;
-	e = clean_marker_take(env, dir->path, &dir->was_clean, &epoch);
-	if (e == ERR_NOSPACE) {
-		atomic_store(&dir->has_clean_marker, true);
-		atomic_store(&dir->is_full, true);
-	} else if (e != ERR_OK) {
-		return e;
-	}
+	atomic_store(&dir->has_clean_marker, dir->was_clean);
 	dir->previous_epoch = !dir->was_clean ? run.broker_epoch : run.was_running ? -1 : epoch;
 	if (dir->has_journal_gap) /* even a mere crash may have taken buffered records */
 		dir->previous_epoch = -1;
-	if (run.was_running && (dir->was_clean || run.is_copy) && (e = distrust_copy(env, dir)))
-		return e;
+	if (run.was_running && (dir->was_clean || run.is_copy))
+		distrust_copy(dir);
 	dir->had_old_release = run.is_old;
 	dir->was_clean &= !run.was_running && !run.is_copy;
-	e = run_marker_write(env, dir->path, dir->previous_epoch);
+	return ERR_OK;
+}
+
+/* Only the markers show that checkpoints are a copy's, so they change last.  The clean-shutdown
+ * marker's epoch is written into the run marker at once: a process that never comes to register
+ * must not look like a loss. */
+static enum err take_markers(struct env *env, struct dirs *d, int at)
+{
+	struct dir *dir = &d->v[at];
+	enum err e = read_markers(env, dir);
+
+	if (!e && !(e = dirs_remove_copied_checkpoints(d, at)))
+		e = dirs_remove_clean_marker(d, at);
+	if (e == ERR_NOSPACE)
+		atomic_store(&dir->is_full, true);
+	else if (e)
+		return e;
+	if (!atomic_load(&dir->has_copied_checkpoints))
+		e = run_marker_write(env, dir->path, dir->previous_epoch);
 	return e == ERR_NOSPACE ? ERR_OK : e;
 }
 

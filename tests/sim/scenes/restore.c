@@ -1,4 +1,6 @@
 /* restore.c - a broker comes back from a backup, and the others have more than it. */
+#include <stdio.h>
+
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/partition/partition.h"
 #include "tests/sim/faults/restore.h"
@@ -326,6 +328,94 @@ static void an_outage_at_each_step_of_a_stop_is_no_sign_of_a_copy(struct stage *
 	interrupt_stop(s, true);
 }
 
+/* The backup's checkpoint has the log start of a deleted topic, and its directory is not in it. */
+static void overlay_outdated_log_start(struct stage *s)
+{
+	char path[64];
+
+	open_stage(s, &(struct staging){ .brokers = 1, .rf = 1, .min_isr = 1 });
+	acked(s, "M1", ALL);
+	acked(s, "M2", ALL);
+	delete_below(s, 2);
+	pass_ms(s, 61000); /* a checkpoint */
+	restore_take_backup(s->cluster, X);
+	snprintf(path, sizeof(path), "/data/%s-0", s->topic->name);
+	expect(s, names_remove(s->cluster->backup[X], path, true), "the replica's directory");
+	replace_topic(s);
+	acked(s, "N1", ALL);
+	acked(s, "N2", ALL);
+	acked(s, "N3", ALL);
+	stop_node(s, X);
+	restore_broker(s->cluster, X, RESTORE_OVERWRITE);
+}
+
+static void expect_new_records(struct stage *s)
+{
+	wait_leader(s, X);
+	expect_log(s, X, "N1 N2 N3");
+}
+
+static void end_x_at_step(void *stage, void *loses_power)
+{
+	struct stage *s = stage;
+
+	s->has_reached_step = true;
+	if (loses_power) {
+		power_off_node(s, X);
+	} else if (is_running(s, X)) {
+		disk_plan_power_loss(stage_machine(s, X)->disk, 0, NULL, NULL, NULL);
+		kill_node(s, X);
+	}
+}
+
+static void restart_x_after_step(struct stage *s)
+{
+	expect(s, s->has_reached_step || s->step > 0, "a disk operation to interrupt");
+	disk_plan_power_loss(stage_machine(s, X)->disk, 0, NULL, NULL, NULL);
+	if (is_running(s, X))
+		kill_node(s, X);
+	start_node(s, X);
+	expect_new_records(s);
+}
+
+static void interrupt_start_of_copy(struct stage *s, bool loses_power)
+{
+	overlay_outdated_log_start(s);
+	disk_plan_power_loss(stage_machine(s, X)->disk, s->step, end_x_at_step, s,
+			     loses_power ? s : NULL);
+	start_node(s, X);
+	pass_ms(s, 1);
+	restart_x_after_step(s);
+}
+
+static void copied_checkpoints_are_ignored_after_a_kill_at_each_step(struct stage *s)
+{
+	interrupt_start_of_copy(s, false);
+}
+
+static void copied_checkpoints_are_ignored_after_an_outage_at_each_step(struct stage *s)
+{
+	interrupt_start_of_copy(s, true);
+}
+
+/* The broker is killed at each step after the disk has space again. */
+static void copied_checkpoints_are_ignored_on_a_disk_that_cannot_unlink(struct stage *s)
+{
+	struct disk *disk;
+
+	overlay_outdated_log_start(s);
+	disk = stage_machine(s, X)->disk;
+	disk_fill(disk, FILL_FROZEN);
+	start_node(s, X);
+	expect_new_records(s);
+	disk_fill(disk, FILL_NONE);
+	disk_plan_power_loss(disk, s->step, end_x_at_step, s, NULL);
+	pass_ms(s, 2500);
+	if (!s->has_reached_step)
+		expect_no_clean_mark(s, X);
+	restart_x_after_step(s);
+}
+
 const struct scene restore_scenes[] = {
 	{ "a_copy_over_a_stopped_broker_does_not_lead",
 	  a_copy_over_a_stopped_broker_does_not_lead },
@@ -357,5 +447,11 @@ const struct scene restore_scenes[] = {
 	  a_kill_at_each_step_of_a_stop_is_no_sign_of_a_copy },
 	{ "an_outage_at_each_step_of_a_stop_is_no_sign_of_a_copy",
 	  an_outage_at_each_step_of_a_stop_is_no_sign_of_a_copy },
+	{ "copied_checkpoints_are_ignored_after_a_kill_at_each_step",
+	  copied_checkpoints_are_ignored_after_a_kill_at_each_step },
+	{ "copied_checkpoints_are_ignored_after_an_outage_at_each_step",
+	  copied_checkpoints_are_ignored_after_an_outage_at_each_step },
+	{ "copied_checkpoints_are_ignored_on_a_disk_that_cannot_unlink",
+	  copied_checkpoints_are_ignored_on_a_disk_that_cannot_unlink },
 	{ NULL, NULL },
 };

@@ -325,18 +325,19 @@ TEST(the_clean_marker_is_taken_once)
 	bool found;
 
 	fakefs_init(&fs, 1);
-	EXPECT_OK(clean_marker_take(&fs.env, DIR_PATH, &found, &epoch));
+	EXPECT_OK(clean_marker_read(&fs.env, DIR_PATH, &found, &epoch));
 	EXPECT(!found);
 	EXPECT_OK(clean_marker_write(&fs.env, DIR_PATH, 17));
 	EXPECT(content_is(&fs, DIR_PATH "/.kafka_cleanshutdown",
 			  "{\"version\":0,\"brokerEpoch\":17}"));
-	EXPECT_OK(clean_marker_take(&fs.env, DIR_PATH, &found, &epoch));
+	EXPECT_OK(clean_marker_read(&fs.env, DIR_PATH, &found, &epoch));
 	EXPECT(found && epoch == 17);
+	EXPECT_OK(clean_marker_remove(&fs.env, DIR_PATH));
 	fakefs_power_loss(&fs);
-	EXPECT_OK(clean_marker_take(&fs.env, DIR_PATH, &found, &epoch));
+	EXPECT_OK(clean_marker_read(&fs.env, DIR_PATH, &found, &epoch));
 	EXPECT(!found && epoch == -1);
 	fakefs_put(&fs, DIR_PATH "/.kafka_cleanshutdown", "", 0);
-	EXPECT_OK(clean_marker_take(&fs.env, DIR_PATH, &found, &epoch));
+	EXPECT_OK(clean_marker_read(&fs.env, DIR_PATH, &found, &epoch));
 	EXPECT(found && epoch == -1);
 	fakefs_fini(&fs);
 }
