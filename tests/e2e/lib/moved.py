@@ -17,8 +17,10 @@ def client(c, group, isolation):
                      "enable.partition.eof": True, "enable.auto.commit": False, "log_level": 0})
 
 
-def committed(c, topic, partitions):
-    """{partition: messages} up to the end, as a reader with isolation.level=read_committed gets them."""
+def committed(c, topic, partitions, enough=None):
+    """{partition: messages} up to the end, as a reader with isolation.level=read_committed gets them.
+
+    A reader may never reach the end beside a producer, so it can also stop once it has passed offset `enough`."""
     r = client(c, "none", "read_committed")
     r.assign([TopicPartition(topic, p, 0) for p in range(partitions)])
     got, ended, end = {p: [] for p in range(partitions)}, set(), time.monotonic() + 60 * PATIENCE
@@ -28,6 +30,8 @@ def committed(c, topic, partitions):
         for m in r.consume(1000, 0.2):
             if not m.error():
                 got[m.partition()].append(m)
+                if enough is not None and m.offset() >= enough:
+                    ended.add(m.partition())
             elif m.error().code() == KafkaError._PARTITION_EOF:
                 ended.add(m.partition())
     r.close()

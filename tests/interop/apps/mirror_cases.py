@@ -45,7 +45,8 @@ def expect_verified(weir: Cluster, *args: str) -> None:
 
 
 def is_compacted(c: Any) -> bool:
-    return len(committed(c, "table", 1)[0]) < (mirror.read_offsets(c, "table") or [0])[0] // 2
+    end = (mirror.read_offsets(c, "table") or [0])[0]
+    return sum(m.offset() < end for m in committed(c, "table", 1, enough=end)[0]) < end // 2
 
 
 def compare_logs(weir: Cluster, kafka: KafkaCluster) -> None:
