@@ -159,7 +159,7 @@ enum err salvage_tail(struct scan *sc, int32_t i, int64_t at)
 }
 
 /* Segment i begins below the end of its predecessor (a truncation whose unlink was lost with the
- * power) or above it (the predecessor's tail was). */
+ * power) or above it (the predecessor's tail was), or the two are from different histories. */
 enum err salvage_misplaced(struct scan *sc, int32_t i)
 {
 	struct plog *l = sc->l;
@@ -170,7 +170,7 @@ enum err salvage_misplaced(struct scan *sc, int32_t i)
 		full = full || l->v[k].bytes > 0;
 	if (full && l->v[i].base > sc->next_offset)
 		sc->rec->corrupt_offset = sc->next_offset;
-	log_error("log", "a segment does not begin where its predecessor ends", F_Z("dir", l->dir),
+	log_error("log", "a segment does not continue its predecessor", F_Z("dir", l->dir),
 		  F_I64("segment", l->v[i].base), F_I64("end", sc->next_offset),
 		  F_I64("recovery_point", sc->from));
 	MARK(segment_misplaced);

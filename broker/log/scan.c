@@ -227,6 +227,25 @@ static enum err write_again(struct scan *sc, struct segment *s, int64_t at, int6
 	return defer_if_full(sc, e);
 }
 
+/* A backup that is copied over a log leaves the later segments in place.  One of them may begin
+ * exactly where the backup ends, although the backup's last records were truncated since.  Its
+ * epoch then is one that the backup's epoch file lacks. */
+static enum err check_copy_continues(struct scan *sc, struct segment *s, bool *follows)
+{
+	const struct plog_options *o = sc->options;
+	int32_t saved = o->find_saved_epoch(o->arg, s->base);
+	struct batch first;
+	bool good = false;
+	enum err e = segment_open(&sc->l->home, s);
+
+	sc->window_n = 0;
+	if (e == ERR_OK)
+		e = scan_check_batch(sc, s, 0, &first, &good);
+	segment_close(s);
+	*follows = !good || saved < 0 || first.leader_epoch <= i32_max(saved, sc->epoch);
+	return e;
+}
+
 /* Segments are scanned in order; the last one is left attached and active. */
 static enum err scan_from(struct scan *sc, int32_t first)
 {
@@ -244,6 +263,9 @@ static enum err scan_from(struct scan *sc, int32_t first)
 		bool follows = true;
 
 		if (i > first && (e = plog_may_follow(l, sc->next_offset, s->base, &follows)))
+			return e;
+		if (i > first && follows && sc->options->may_be_mixed &&
+		    (e = check_copy_continues(sc, s, &follows)))
 			return e;
 		if (!follows)
 			return salvage_misplaced(sc, i);

@@ -126,6 +126,9 @@ static enum err load(struct open_job *j, struct plog_names *names)
 		return e;
 	j->epochs_loaded = j->p->epochs.version;
 	j->options.find_saved_epoch = find_saved_epoch;
+	j->options.may_be_mixed = j->has_other_replicas && j->found &&
+				  !atomic_load(&j->found->taken) &&
+				  j->p->shard->broker->dirs->v[j->p->dir].is_copy;
 	if ((e = persist_load_producers(env, &j->p->producers, j->path, names, INT64_MAX,
 					&j->snapshot)))
 		return e;

@@ -48,6 +48,7 @@ struct dir {
 	bool has_replicas;      /* at the start */
 	bool is_unusable;       /* it failed at the start: offline, and not registered */
 	bool was_clean;         /* the marker was there at start */
+	bool is_copy;           /* it had files of a backup or another broker at the start */
 	bool had_old_release;   /* 0.3.0 or an earlier one used it last */
 	bool has_checked_starts; /* their checkpoint had a checksum: exact, if it was clean */
 	int64_t previous_epoch; /* it has all that it had under this broker epoch; -1: unknown */

@@ -189,6 +189,7 @@ static enum err find_all(struct finding *f)
 /* Its files are from different moments, so the recovery points prove nothing: all is scanned. */
 static void distrust_copy(struct dir *dir)
 {
+	dir->is_copy = true;
 	atomic_store(&dir->has_copied_checkpoints, true);
 	/* It was written over a stopped broker's files.  The log start of a deleted topic would
 	 * remove records of a newer topic with the same name. */

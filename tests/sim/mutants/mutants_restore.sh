@@ -8,6 +8,9 @@ mutant a_clean_marker_covers_an_older_copy broker/shard/dirs/dirs_open.c \
 by scene/copied_checkpoints_are_ignored_on_a_disk_that_cannot_unlink
 mutant a_full_disk_reads_copied_checkpoints broker/shard/dirs/dirs_open.c \
 	's/dir->has_copied_starts && strcmp/false \&\& strcmp/'
+by schedule/an_overlay_ends_where_a_later_segment_begins
+mutant later_segments_continue_a_backup broker/log/scan.c \
+	's/follows && sc->options->may_be_mixed/false/'
 by scene/a_copy_without_hidden_files_does_not_lead
 mutant a_stop_marker_covers_other_checkpoints broker/log/format/run_marker.c \
 	's/found >= 0 && found != expected/found < -1/'
