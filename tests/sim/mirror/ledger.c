@@ -114,6 +114,19 @@ struct replica_check {
 	int broker;
 };
 
+/* An unclean election leaves a deposed leader that commits alone, and may elect a replica with
+ * uncommitted records from before its site became the copy.  The logs must still end up equal. */
+static bool is_left_by_unclean_election(const struct replica_check *c, const struct batch *b)
+{
+	const struct image_partition *decided = site_log_decided(c->log);
+
+	if (c->log->kind != UNCLEAN || !decided)
+		return false;
+	return c->p->mirroring.is_copy ? b->leader_epoch < decided->mirroring.order_epoch
+				       : c->p->replica.leader_epoch < decided->leader_epoch &&
+						 !image_ids_has(&decided->isr, c->broker + 1);
+}
+
 static void check_record(const struct replica_check *c, const struct batch *b,
 			 const struct record *r, int32_t previous_epoch)
 {
@@ -124,7 +137,8 @@ static void check_record(const struct replica_check *c, const struct batch *b,
 	bool is_rewritten = l->kind == COMPACTED && (b->n_records <= b->last_offset_delta ||
 						     (b->attributes & BATCH_DELETE_HORIZON));
 
-	if (!known && (c->p->mirroring.is_copy || !l->site->may_write[l->kind]))
+	if (!known && (c->p->mirroring.is_copy || !l->site->may_write[l->kind]) &&
+	    !is_left_by_unclean_election(c, b))
 		site_log_fail(l, "broker %d has offset %lld of epoch %d, which %s", c->broker + 1,
 			      (long long)r->offset, b->leader_epoch,
 			      c->p->mirroring.is_copy ? "the source never committed"

@@ -283,12 +283,24 @@ static bool is_at_deleted_transaction(const struct site_log *l, const copy_statu
 	       p->mirroring.has_truncation;
 }
 
+/* A new leader of the source may lack a trim that was not acknowledged.  It then has records
+ * where the copy has closed an accepted gap with batches of its own. */
+static bool is_at_refilled_gap(const struct site_log *l, const copy_status *s)
+{
+	const struct partition *p = site_log_leader(l);
+	const struct partition *source = site_log_leader(site_log_other(l));
+
+	return p && source && s->truncate_offset < p->mirroring.gap_end &&
+	       source->replica.log_start < p->mirroring.gap_end;
+}
+
 static void check_stop(const struct site_log *l, const copy_status *s)
 {
 	const struct sites *all = l->site->sites;
 
 	if (s->state == MIRROR_PARTITION_DIVERGED && l->kind != UNCLEAN &&
-	    !is_at_narrow_gap(l, s) && !is_at_deleted_transaction(l, s))
+	    !is_at_narrow_gap(l, s) && !is_at_deleted_transaction(l, s) &&
+	    !is_at_refilled_gap(l, s))
 		site_log_fail(l, "it has stopped as diverged at %lld, but the source lost nothing",
 			      (long long)s->truncate_offset);
 	if (s->state == MIRROR_PARTITION_GAP && s->gap_end > all->ledger[l->index].trimmed_to)
