@@ -216,6 +216,13 @@ void lookup_fini_metadata(struct fetcher *f)
 	line_fini(&f->survey);
 }
 
+void lookup_doubt_broker(struct fetcher *f, int32_t broker)
+{
+	f->refresh_ms = env_mono_ms(f->shard->env);
+	if (f->next_broker == broker)
+		f->next_broker = f->spare_broker;
+}
+
 /* A broker that hangs, or that is being reconnected to, fails its request only after seconds.  Its
  * partitions may have another leader long before. */
 void lookup_watch_line(struct fetch_line *line)
@@ -226,9 +233,7 @@ void lookup_watch_line(struct fetch_line *line)
 	if (!line->is_busy)
 		return;
 	if (now_ms >= line->overdue_ms) {
-		f->refresh_ms = now_ms;
-		if (f->next_broker == line->link->broker)
-			f->next_broker = f->spare_broker;
+		lookup_doubt_broker(f, line->link->broker);
 		line->overdue_ms = now_ms + FETCH_OVERDUE_MS;
 	}
 	fetcher_wake_at(f, line->overdue_ms * 1000);

@@ -195,6 +195,8 @@ void line_fini(struct fetch_line *);
 /* fetch_lookup.c */
 void lookup_init_metadata(struct fetcher *);
 void lookup_fini_metadata(struct fetcher *);
+/* The fetcher's next turn asks another broker of the source for the leaders. */
+void lookup_doubt_broker(struct fetcher *, int32_t broker);
 void lookup_watch_line(struct fetch_line *);
 void lookup_send_metadata(struct fetcher *);
 void lookup_init_range(struct source_link *);

@@ -219,6 +219,11 @@ static void stop_partition(struct mirror_partition *mp)
 	if (mp->logged == mp->copier.verdict)
 		return;
 	mp->logged = mp->copier.verdict;
+	/* The log of a leader that was replaced unnoticed looks like a loss at the source. */
+	if (mp->copier.verdict == MIRROR_PARTITION_DIVERGED) {
+		lookup_doubt_broker(mp->fetcher, mp->copier.broker);
+		fetcher_wake_at(mp->fetcher, 0);
+	}
 	fetch_explain(mp, reason, sizeof(reason));
 	log_error("mirror", "a partition has stopped copying", F_Z("mirror", mp->fetcher->name),
 		  F_Z("partition", mp->partition->dir_name), F_Z("reason", reason));
