@@ -47,7 +47,7 @@ struct member {
 	char id[96];
 	int32_t generation;
 	bool is_leader;  /* of the classic protocol */
-	int n_divided;   /* by it, in this generation; -1: nothing */
+	int n_divided;   /* by it, first in this generation; -1: nothing */
 	bool is_changed; /* its partitions, and the coordinator does not know that */
 	bool says_all;   /* after an error nobody knows what the coordinator has heard */
 	struct share share;

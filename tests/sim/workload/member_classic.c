@@ -98,6 +98,8 @@ static void on_joined(void *arg, enum err e, const void *reply)
 	}
 	if (member_is_refused(m, e, e ? 0 : r->error_code, "JoinGroup"))
 		return;
+	if (m->generation != r->generation_id || !str_eq(r->leader, r->member_id))
+		m->n_divided = -1;
 	m->generation = r->generation_id;
 	m->stage = MEMBER_JOINED;
 	m->is_leader = str_eq(r->leader, r->member_id);
@@ -113,7 +115,8 @@ static int32_t divide(struct member *m, const struct join_group_response *r, str
 	ASSERT(r->n_members <= MEMBERS_MAX);
 	for (int32_t i = 0; i < r->n_members; i++)
 		parts_read_subscription(c, r->members[i].metadata, &share[i]);
-	m->n_divided = parts_count(c);
+	if (m->n_divided < 0) /* the coordinator may still store an earlier assignment */
+		m->n_divided = parts_count(c);
 	if (r->n_members > 0)
 		parts_divide(c, share, r->n_members, m->o.group->is_cooperative);
 	for (int32_t i = 0; i < r->n_members; i++)
@@ -130,7 +133,6 @@ static void sync_with(struct member *m, const struct join_group_response *r)
 	struct sync_group_request q;
 	struct arena a;
 
-	m->n_divided = -1;
 	arena_init(&a, BYTES_MAX);
 	schema_init(&sync_group_request_schema, &q);
 	q.group_id = str_of(m->o.group->name);
