@@ -234,7 +234,7 @@ static enum err check_copy_continues(struct scan *sc, struct segment *s, bool *f
 {
 	const struct plog_options *o = sc->options;
 	int32_t saved = o->find_saved_epoch(o->arg, s->base);
-	struct batch first;
+	struct batch first = { 0 };
 	bool good = false;
 	enum err e = segment_open(&sc->l->home, s);
 
