@@ -80,6 +80,18 @@ bool plan_reassignment(const struct image_partition *p, const struct image_ids *
 	return true;
 }
 
+/* A removed replica is deleted at once, and this one has the only copy of committed records. */
+static struct kerr_why check_conflict(struct ctl_result *r, const struct image_partition *p,
+				      const struct image_ids *kept)
+{
+	if (!p->has_conflict || image_ids_has(kept, p->conflict))
+		return fine;
+	return because(r, KERR_INVALID_REPLICA_ASSIGNMENT,
+		       "Broker %d has committed records that the leader lacks; choose a log with "
+		       "weir partitions resolve first.",
+		       p->conflict);
+}
+
 /* A fenced target is taken, as in Kafka: it is waited for. */
 static struct kerr_why change(struct ctl_result *r, struct election *e, const Weir__BrokerIds *m,
 			      bool may_change_rf)
@@ -90,6 +102,8 @@ static struct kerr_why change(struct ctl_result *r, struct election *e, const We
 	struct kerr_why w = check_assignment(r, m, &targets);
 	int32_t rf = image_targets(p).n;
 
+	if (w.code == KERR_NONE)
+		w = check_conflict(r, p, &targets);
 	if (w.code != KERR_NONE)
 		return w;
 	if (!may_change_rf && targets.n != rf)
@@ -114,10 +128,13 @@ static struct kerr_why cancel(struct ctl_result *r, struct election *e)
 	const struct image_partition *p = image_partition(e->topic, e->partition);
 	struct reassignment x = { .replicas = image_ids_without(&p->replicas, &p->adding) };
 	bool is_safe = keeps_records(e->image, p), is_allowed = e->kind == ELECT_UNCLEAN;
+	struct kerr_why w = check_conflict(r, p, &x.replicas);
 
 	if (p->adding.n == 0 && p->removing.n == 0)
 		return because(r, KERR_NO_REASSIGNMENT_IN_PROGRESS, "%s",
 			       kerr_text(KERR_NO_REASSIGNMENT_IN_PROGRESS));
+	if (w.code != KERR_NONE)
+		return w;
 	if (!is_safe && !(is_allowed && is_any_alive(e->image, &x.replicas)))
 		return because(r, KERR_INVALID_REPLICA_ASSIGNMENT,
 			       "Unable to revert partition assignment for %.*s:%d because it would "
@@ -146,14 +163,16 @@ static bool is_too_few(const struct election *e, const struct image_ids *replica
 	return n_left < i32_min(e->min_isr, replicas->n) && n_left < p->isr.n + p->elr.n;
 }
 
-/* One of the originals is in sync, or eligible and there to lead; or none of the added ones is
- * either, so that nothing gets worse. */
+/* One of the originals is in sync, or eligible and there to lead; or no added replica is in sync,
+ * eligible or the last leader, so that nothing gets worse. */
 static bool keeps_records(const struct image *im, const struct image_partition *p)
 {
 	struct image_ids isr = image_ids_without(&p->isr, &p->adding);
 	struct image_ids elr = image_ids_without(&p->elr, &p->adding);
+	struct image_ids last = image_ids_without(&p->last_known_elr, &p->adding);
 
-	return isr.n > 0 || is_any_alive(im, &elr) || (p->isr.n == 0 && elr.n == p->elr.n);
+	return isr.n > 0 || is_any_alive(im, &elr) ||
+	       (p->isr.n == 0 && elr.n == p->elr.n && last.n == p->last_known_elr.n);
 }
 
 static bool is_any_alive(const struct image *im, const struct image_ids *ids)

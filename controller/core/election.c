@@ -23,6 +23,7 @@
 #include "common/meta/replica_dirs.h"
 
 static void begin_reassignment(struct image_partition *, const struct reassignment *);
+static bool removes_conflict(const struct election *, const struct image_partition *);
 static void finish_reassignment(struct image_partition *);
 static bool contains(const struct image_ids *whole, const struct image_ids *part);
 static void settle_offline(const struct election *, struct image_partition *to);
@@ -51,7 +52,8 @@ struct elected elect(const struct election *e)
 	out.to.isr = e->isr;
 	if (e->reassign != NULL)
 		begin_reassignment(&out.to, e->reassign);
-	finish_reassignment(&out.to);
+	if (!removes_conflict(e, &out.to))
+		finish_reassignment(&out.to);
 	if (e->is_recovered)
 		out.to.is_recovering = false;
 	out.to.is_recovering |= e->begins_recovery;
@@ -75,6 +77,13 @@ static void begin_reassignment(struct image_partition *to, const struct reassign
 	to->adding = x->adding;
 	to->removing = x->removing;
 	to->isr = image_ids_without(&to->isr, &gone);
+}
+
+/* The replica in a conflict has the only copy of committed records until a log is chosen. */
+static bool removes_conflict(const struct election *e, const struct image_partition *to)
+{
+	return to->has_conflict && e->basis != BASIS_LOSS_ACCEPTED &&
+	       image_ids_has(&to->removing, to->conflict) && !image_ids_has(&to->isr, to->conflict);
 }
 
 /* Only when every target is in sync (KAFKA-15665); before that nothing is taken away. */

@@ -13,6 +13,8 @@
  *       agreed: the loss, should one of these lead in place of the leader of that epoch
  *   safe        new topics get min.insync.replicas=2, as they do by default
  *   lose ID TOPIC/P [offline] [damaged]     told of a replica by its broker
+ *   conflict ID TOPIC/P     that follower and the leader have committed different records
+ *   resolve TOPIC/P ID      the log of that broker is kept
  *   activate | feature NAME LEVEL up|down
  *   reassign TOPIC/P IDS|cancel [same_rf] [throttle=N] [check]
  * Behind any of them: by=BROKER/N, that broker's request N, which may come again. */
@@ -272,6 +274,45 @@ static bool do_lose(struct ctlworld *w, const struct words *x)
 	return true;
 }
 
+static bool do_conflict(struct ctlworld *w, const struct words *x)
+{
+	Weir__ReportDivergence m = WEIR__REPORT_DIVERGENCE__INIT;
+	struct ctl_cmd cmd = { .kind = CTL_REPORT_DIVERGENCE, .report_divergence = &m };
+	const struct image_topic *t;
+	struct uuid id;
+
+	m.partition = partition_of(x->v[2]);
+	t = image_topic_named(w->ctl.image, str_of(x->v[2]));
+	if (t == NULL)
+		return false;
+	id = t->id;
+	m.topic_id = (ProtobufCBinaryData){ 16, id.b };
+	m.leader_epoch = image_partition(t, m.partition)->leader_epoch;
+	m.broker = m.replica = number(x->v[1], 0);
+	m.broker_epoch = m.replica_epoch = ctlworld_epoch(w, m.broker);
+	m.offset = 10;
+	m.replica_end = m.leader_high_watermark = 20;
+	(void)ctlworld_do(w, &cmd);
+	return true;
+}
+
+static bool do_resolve(struct ctlworld *w, const struct words *x)
+{
+	Weir__ElectLeaders m = WEIR__ELECT_LEADERS__INIT;
+	Weir__ElectPartition p = WEIR__ELECT_PARTITION__INIT, *v[] = { &p };
+	struct ctl_cmd cmd = { .kind = CTL_ELECT_LEADERS, .elect_leaders = &m };
+
+	p.partition = partition_of(x->v[1]);
+	p.topic = x->v[1];
+	p.has_keep = true;
+	p.keep = number(x->v[2], 0);
+	m.type = 1;
+	m.partitions = v;
+	m.n_partitions = 1;
+	(void)ctlworld_do(w, &cmd);
+	return true;
+}
+
 static bool do_config(struct ctlworld *w, const struct words *x)
 {
 	Weir__AlterConfigs m = WEIR__ALTER_CONFIGS__INIT;
@@ -451,6 +492,8 @@ static const struct {
 	{ "reassign", 3, do_reassign },
 	{ "rebalance", 1, do_rebalance },
 	{ "lose", 3, do_lose },
+	{ "conflict", 3, do_conflict },
+	{ "resolve", 3, do_resolve },
 	{ "safe", 1, do_safe },
 	{ "show", 1, do_show },
 	{ "replay", 1, do_replay },
