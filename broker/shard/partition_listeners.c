@@ -188,7 +188,7 @@ const struct partition_listener partition_listeners[] = {
 	  .failed = stop_following,
 	  .closed = stop_following },
 	{ .failed = report_offline, .freed = replica_report_free },
-	{ .freed = reconcile_free },
+	{ .becoming_leader = reconcile_limit_removed_tombstones, .freed = reconcile_free },
 	{ .became_leader = lost_start_forget },
 	{ .start_saved = retention_resume_purge },
 	{ .dropped = copy_state_note_dropped },

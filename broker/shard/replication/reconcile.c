@@ -214,6 +214,15 @@ bool reconcile_missed_tombstones(const struct partition *p, int64_t leaders)
 	return divergence_missed_tombstones(&f, leaders, p->reconcile.tombstones_removed_to);
 }
 
+/* The bound may exceed the log after a truncation, or if an unclean election interrupts a copy.
+ * A follower at the leader's end would then empty its log while it is added to the ISR. */
+void reconcile_limit_removed_tombstones(struct partition *p)
+{
+	struct reconcile *r = &p->reconcile;
+
+	r->tombstones_removed_to = i64_min(r->tombstones_removed_to, p->replica.log_end);
+}
+
 /* A leader cannot compare records that it has deleted.  If they are all that this replica has, its
  * last ones may never have been committed, and a restart could bring them back above the log start.
  * The leader's log start cannot pass such records of a replica in the ISR or the ELR.  Such a

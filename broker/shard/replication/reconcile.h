@@ -26,6 +26,7 @@ bool reconcile_is_ineligible(const struct partition *, int32_t follower);
 /* Leader, for a follower's fetch.  True: the follower must begin again at the log start. */
 bool reconcile_skips_records(const struct partition *, int32_t follower, int64_t follower_end,
 			     int32_t follower_epoch);
+void reconcile_limit_removed_tombstones(struct partition *); /* before it leads */
 /* Process end. */
 void reconcile_free(struct partition *);
 /* Leader, for a follower's fetch that diverges.  True: the follower must not truncate. */

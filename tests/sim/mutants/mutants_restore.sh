@@ -35,15 +35,24 @@ mutant a_conflict_begins_at_the_log_start broker/core/partition/divergence.c \
 by scene/two_committed_logs_are_both_kept
 mutant a_conflict_is_decided_without_the_operator controller/core/ctl_divergence.c \
 	's/m->leader_high_watermark > m->offset/false/'
+by story/controller_test
+mutant a_move_removes_the_replica_in_conflict controller/core/election.c \
+	's/return to->has_conflict &&/return false &&/'
+by story/controller_test
+mutant a_cancel_removes_the_last_leader controller/core/ctl_reassign.c \
+	's/last\.n == p->last_known_elr\.n/last.n >= 0/'
 by e2e/restored_broker.py:tombstones
 mutant a_restored_replica_keeps_deleted_keys broker/core/partition/divergence.c \
 	's/leaders > own &&/false \&\&/'
+by schedule/a_follower_at_the_leaders_end_keeps_its_compacted_log
+mutant removed_tombstones_lie_behind_a_leaders_end broker/shard/replication/reconcile.c \
+	's/i64_min\(r->tombstones_removed_to, p->replica\.log_end\)/r->tombstones_removed_to/'
 by story/follower_test
 mutant an_emptied_log_takes_an_earlier_response broker/shard/replication/follow_apply.c \
 	's/\{\n\tfollow_drop_responses\(p\);\n/{\n/'
 by schedule/an_overlay_leaves_a_newer_recovery_point
-mutant a_copy_keeps_its_recovery_points broker/shard/dirs/dirs_open.c \
-	's/small_file_remove\(env, dir->path, CHECKPOINT_RECOVERY_POINT\)/env ? ERR_OK : ERR_IO/'
+mutant a_copy_keeps_its_recovery_points broker/shard/dirs/dirs.c \
+	's/small_file_remove\(d->env, v->path, CHECKPOINT_RECOVERY_POINT\)/ERR_OK/'
 by scene/a_leader_gives_way_to_an_epoch_that_it_never_saw
 mutant a_follower_of_a_later_epoch_just_truncates broker/core/partition/divergence.c \
 	's/return shared < latest \? shared : -1/return shared < 0 ? shared : -1/'
