@@ -275,12 +275,14 @@ static void remember(struct spot *s)
 
 /* ---- one replica by itself ------------------------------------------------------------------ */
 
-/* A replica that may have missed tombstones begins again, while nobody counts on it. */
+/* Outside the ISR, a replica begins again if it may have missed tombstones, or if retention has
+ * emptied it ahead of the leader and its start is in doubt. */
 static bool is_fetched_anew(const struct spot *s, int64_t start, int64_t end)
 {
 	const struct replica *r = &s->p->replica;
+	bool was_empty = s->view->log_start == s->view->log_end;
 
-	return s->p->conf.is_compacted && start == end &&
+	return (s->p->conf.is_compacted || was_empty) && start == end &&
 	       !(r->isr & replica_mask_of(r, &r->self, 1));
 }
 
