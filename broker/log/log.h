@@ -64,7 +64,7 @@ struct plog_options {
 	 * The first reads leader-epoch-checkpoint, and gives -1 for unknown; it may be NULL. */
 	int32_t (*find_saved_epoch)(void *arg, int64_t offset);
 	int32_t leader_epoch; /* of the partition, from the metadata */
-	bool may_be_mixed;    /* with a backup's files; needs find_saved_epoch */
+	bool may_be_mixed;    /* some segments may be a backup's; needs find_saved_epoch */
 	void *arg;
 };
 

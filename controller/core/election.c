@@ -23,7 +23,7 @@
 #include "common/meta/replica_dirs.h"
 
 static void begin_reassignment(struct image_partition *, const struct reassignment *);
-static bool removes_conflict(const struct election *, const struct image_partition *);
+static bool waits_for_resolution(const struct election *, const struct image_partition *);
 static void finish_reassignment(struct image_partition *);
 static bool contains(const struct image_ids *whole, const struct image_ids *part);
 static void settle_offline(const struct election *, struct image_partition *to);
@@ -52,7 +52,7 @@ struct elected elect(const struct election *e)
 	out.to.isr = e->isr;
 	if (e->reassign != NULL)
 		begin_reassignment(&out.to, e->reassign);
-	if (!removes_conflict(e, &out.to))
+	if (!waits_for_resolution(e, &out.to))
 		finish_reassignment(&out.to);
 	if (e->is_recovered)
 		out.to.is_recovering = false;
@@ -80,7 +80,7 @@ static void begin_reassignment(struct image_partition *to, const struct reassign
 }
 
 /* The replica in a conflict has the only copy of committed records until a log is chosen. */
-static bool removes_conflict(const struct election *e, const struct image_partition *to)
+static bool waits_for_resolution(const struct election *e, const struct image_partition *to)
 {
 	return to->has_conflict && e->basis != BASIS_LOSS_ACCEPTED &&
 	       image_ids_has(&to->removing, to->conflict) && !image_ids_has(&to->isr, to->conflict);

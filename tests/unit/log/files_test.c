@@ -318,7 +318,7 @@ TEST(partition_metadata_and_meta_properties)
 	fakefs_fini(&fs);
 }
 
-TEST(the_clean_marker_is_taken_once)
+TEST(a_removed_clean_marker_stays_gone_after_a_power_loss)
 {
 	struct fakefs fs;
 	int64_t epoch;
