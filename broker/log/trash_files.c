@@ -175,7 +175,7 @@ enum err trash_files_measure(struct env *env, const char *dir, struct trash_exte
 	int32_t n_epochs = 0;
 	enum err e = plog_names_read(env, dir, &names);
 
-	*out = (struct trash_extent){ .last_epoch = -1 };
+	*out = (struct trash_extent){ .last_epoch = -1, .has_holes = names.has_holes };
 	for (int32_t i = 0; !e && i < names.n; i++) {
 		if (!found_is(&names.v[i], ".log"))
 			continue;

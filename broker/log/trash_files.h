@@ -25,6 +25,7 @@ struct trash_extent {
 	int64_t start, end;
 	int32_t leader_epoch; /* the highest that the directory knows of */
 	int32_t last_epoch;   /* of its last batch; -1: it has no batch */
+	bool has_holes;
 };
 /* Of a partition's directory that is not open; changes nothing. */
 must_check enum err trash_files_measure(struct env *, const char *dir, struct trash_extent *);

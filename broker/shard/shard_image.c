@@ -228,7 +228,7 @@ static void remove_moved(struct shard *s, unsigned evidence)
 
 		if (look_up(s, row, &n) && !n.is_ours && is_of_now(s, row, &n) &&
 		    broker_shard(s->broker, n.topic->id, n.number) == s)
-			discard_found_replica(s, row, n.topic->id, n.number,
+			discard_found_replica(s, row, n.topic, n.number,
 					      note_removal(s, DISCARD_REPLICA_MOVED, evidence));
 	}
 }

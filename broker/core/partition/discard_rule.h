@@ -11,11 +11,12 @@
 enum discard_reason {
 	/* whole replicas */
 	DISCARD_TOPIC_DELETED,
-	DISCARD_REPLICA_MOVED, /* to other brokers */
-	DISCARD_SECOND_COPY,   /* the replica is served from another log directory */
+	DISCARD_REPLICA_MOVED,    /* to other brokers */
+	DISCARD_MOVED_UNCOMPARED, /* the same, and it may not have followed since a loss */
+	DISCARD_SECOND_COPY,      /* the replica is served from another log directory */
 	/* the end of a follower's log, or all of it */
-	DISCARD_DIVERGED,      /* the leader's log differs from here on */
-	DISCARD_BEHIND_LEADER, /* the log ends below the leader's log start */
+	DISCARD_DIVERGED,          /* the leader's log differs from here on */
+	DISCARD_BEHIND_LEADER,     /* the log ends below the leader's log start */
 	DISCARD_MISSED_TOMBSTONES, /* the log is older than tombstones that the leader removed */
 	DISCARD_LOST_START,        /* a follower whose oldest segments were removed by hand */
 	DISCARD_MIRROR_ORDER,      /* any replica: an operator truncates a mirrored log */

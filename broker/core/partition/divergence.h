@@ -17,6 +17,9 @@ struct divergence_facts {
 	int64_t checkpointed_high_watermark;
 };
 
+/* The epoch of the last leader that may have lacked acknowledged records; 0: there was none.  A log
+ * that ends before this epoch may have their only copy. */
+int32_t divergence_find_doubtful_epoch(const struct image_partition *);
 /* Follower: the offset below which it counts its records as committed. */
 int64_t divergence_committed_end(const struct divergence_facts *);
 /* Follower: its evidence (discard_rule.h) for truncating the log at `offset`. */

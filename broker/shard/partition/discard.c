@@ -1,6 +1,7 @@
 /* discard.c - see discard.h. */
 #include "broker/shard/partition/discard.h"
 
+#include "broker/core/partition/divergence.h"
 #include "broker/log/holes.h"
 #include "broker/log/retention.h"
 #include "broker/shard/base/agreement.h"
@@ -53,36 +54,52 @@ static void log_replica(struct str name, struct discard d, enum discard_verdict 
 			 F_Z("reason", discard_reason_text(d.reason)));
 }
 
+static bool is_in_sync(const struct partition *p)
+{
+	return (p->replica.isr & replica_mask_of(&p->replica, &p->replica.self, 1)) != 0;
+}
+
+/* Following the leader would have moved the records that it lacks to the trash, so a move does too.
+ * `in_sync_epoch`: a leader epoch in which the replica was in the ISR, or 0. */
+static struct discard classify_move(struct discard d, const struct image_topic *t,
+				    int32_t partition, int32_t in_sync_epoch)
+{
+	if (d.reason == DISCARD_REPLICA_MOVED &&
+	    in_sync_epoch < divergence_find_doubtful_epoch(image_partition(t, partition)))
+		d.reason = DISCARD_MOVED_UNCOMPARED;
+	return d;
+}
+
 void discard_replica(struct partition *p, const struct image_topic *t, struct discard d,
 		     enum kerr e)
 {
-	enum discard_verdict verdict = decide(p, d);
+	enum discard_verdict verdict;
 
+	d = classify_move(d, t, p->number, is_in_sync(p) ? p->replica.leader_epoch : 0);
+	verdict = decide(p, d);
 	log_replica(str_of(p->dir_name), d, verdict);
 	p->verdict = verdict;
 	if (verdict == DISCARD_TO_TRASH && !p->is_dropped)
-		p->trash = trash_put_draft(p, t);
+		p->trash = d.reason == DISCARD_MOVED_UNCOMPARED ? trash_put_draft_moved(p, t)
+								: trash_put_draft(p, t);
 	partition_drop(p, e);
 }
 
-void discard_found_replica(struct shard *s, struct dirs_row *row, struct uuid topic_id,
+void discard_found_replica(struct shard *s, struct dirs_row *row, const struct image_topic *t,
 			   int32_t partition, struct discard d)
 {
-	enum discard_verdict verdict = discard_decide(d.reason, d.evidence);
+	enum discard_verdict verdict;
 
+	d = classify_move(d, t, partition, 0);
+	verdict = discard_decide(d.reason, d.evidence);
 	if (verdict == DISCARD_REFUSE) {
 		removal_put_aside(s, row, (struct uuid){ 0 });
 		return;
 	}
 	log_replica(row->name, d, verdict);
-	removal_of_found(s, row, topic_id, partition,
-			 verdict == DISCARD_TO_TRASH ? trash_put_draft_found(s, row, topic_id)
+	removal_of_found(s, row, t->id, partition,
+			 verdict == DISCARD_TO_TRASH ? trash_put_draft_found(s, row, t, partition)
 						     : NULL);
-}
-
-static bool is_in_sync(const struct partition *p)
-{
-	return (p->replica.isr & replica_mask_of(&p->replica, &p->replica.self, 1)) != 0;
 }
 
 void discard_second_copies(struct partition *p)

@@ -27,8 +27,8 @@ struct discard {
  * evidence the directory is renamed to -stray and kept.  The topic, as it last was, is for the
  * trash; NULL: unknown. */
 void discard_replica(struct partition *, const struct image_topic *, struct discard, enum kerr);
-/* The same for a directory that was found at the start and never opened. */
-void discard_found_replica(struct shard *, struct dirs_row *, struct uuid topic_id,
+/* The same for a replica that has moved away, and was found at the start but never opened. */
+void discard_found_replica(struct shard *, struct dirs_row *, const struct image_topic *,
 			   int32_t partition, struct discard);
 /* Lets the outdated copies of an open replica (second_copy.h) expire, if it is in sync. */
 void discard_second_copies(struct partition *);

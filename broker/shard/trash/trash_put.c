@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "broker/core/partition/divergence.h"
 #include "broker/log/holes.h"
 #include "broker/log/journal/append_buffer.h"
 #include "broker/log/trash_files.h"
@@ -91,9 +92,15 @@ static void describe_topic(struct arena *mem, Weir__TrashEntry *e, const struct 
 	}
 }
 
+enum entry_name {
+	NAME_OF_REPLICA, /* the replica's own directory becomes the entry */
+	NAME_OF_PART,
+};
+
 /* `e` has reason, topic id, offsets and epoch; `name` is that of the replica's directory. */
 static struct trash_draft *describe_entry(struct shard *s, int dir, struct str name,
-					  const struct image_topic *t, Weir__TrashEntry e)
+					  enum entry_name naming, const struct image_topic *t,
+					  Weir__TrashEntry e)
 {
 	char directory[LOGDIR_NAME_MAX];
 	struct trash_draft *d;
@@ -105,7 +112,7 @@ static struct trash_draft *describe_entry(struct shard *s, int dir, struct str n
 	d = mem_alloc(sizeof(*d));
 	d->unique = prng_uuid(&s->env->prng);
 	arena_init(&mem, SIZE_MAX);
-	if (e.reason != WEIR__TRASH_REASON__TRASH_TOPIC_DELETED)
+	if (naming == NAME_OF_PART)
 		name = arena_printf(&mem, TRASH_SEGMENTS_TOPIC "-%d", e.partition);
 	logdir_retired_name(copy_text(&mem, name), d->unique, LOGDIR_DELETE, directory);
 	e.directory = directory;
@@ -120,9 +127,10 @@ static struct trash_draft *describe_entry(struct shard *s, int dir, struct str n
 }
 
 static struct trash_draft *make_draft(struct shard *s, int dir, struct str name,
-				      const struct image_topic *t, Weir__TrashEntry e)
+				      enum entry_name naming, const struct image_topic *t,
+				      Weir__TrashEntry e)
 {
-	struct trash_draft *d = describe_entry(s, dir, name, t, e);
+	struct trash_draft *d = describe_entry(s, dir, name, naming, t, e);
 
 	if (d) {
 		d->trash = s->broker->trash;
@@ -171,7 +179,7 @@ static Weir__TrashEntry describe_replica(const struct partition *p, Weir__TrashR
 struct trash_draft *trash_put_draft(struct partition *p, const struct image_topic *t)
 {
 	struct trash_draft *d =
-		make_draft(p->shard, p->dir, str_of(p->dir_name), t,
+		make_draft(p->shard, p->dir, str_of(p->dir_name), NAME_OF_REPLICA, t,
 			   describe_replica(p, WEIR__TRASH_REASON__TRASH_TOPIC_DELETED));
 
 	if (d)
@@ -179,15 +187,32 @@ struct trash_draft *trash_put_draft(struct partition *p, const struct image_topi
 	return d;
 }
 
+static struct trash_draft *draft_moved_replica(struct shard *s, int dir, struct str name,
+					       const struct image_topic *t, int32_t partition,
+					       Weir__TrashEntry e)
+{
+	struct trash_draft *d = make_draft(s, dir, name, NAME_OF_REPLICA, t, e);
+
+	if (d)
+		d->doubtful_epoch = divergence_find_doubtful_epoch(image_partition(t, partition));
+	return d;
+}
+
+struct trash_draft *trash_put_draft_moved(struct partition *p, const struct image_topic *t)
+{
+	return draft_moved_replica(p->shard, p->dir, str_of(p->dir_name), t, p->number,
+				   describe_replica(p, WEIR__TRASH_REASON__TRASH_TRUNCATED));
+}
+
 struct trash_draft *trash_put_draft_found(struct shard *s, const struct dirs_row *row,
-					  struct uuid topic_id)
+					  const struct image_topic *t, int32_t partition)
 {
 	Weir__TrashEntry e = WEIR__TRASH_ENTRY__INIT;
 
-	e.reason = WEIR__TRASH_REASON__TRASH_TOPIC_DELETED;
-	e.topic_id = uuid_bytes(&topic_id);
+	e.reason = WEIR__TRASH_REASON__TRASH_TRUNCATED;
+	e.topic_id = uuid_bytes(&t->id);
 	e.start = e.end = row->log_start;
-	return make_draft(s, row->dir, row->name, NULL, e);
+	return draft_moved_replica(s, row->dir, row->name, t, partition, e);
 }
 
 struct trash_draft *trash_put_draft_outdated(struct partition *p, int dir)
@@ -196,7 +221,7 @@ struct trash_draft *trash_put_draft_outdated(struct partition *p, int dir)
 
 	e.start = e.end = e.high_watermark = e.recovery_point = 0; /* trash_put_write measures it */
 	e.compacted |= p->conf.is_compacted;
-	return make_draft(p->shard, dir, str_of(p->dir_name),
+	return make_draft(p->shard, dir, str_of(p->dir_name), NAME_OF_PART,
 			  image_topic_by_id(p->shard->image, p->topic_id), e);
 }
 
@@ -213,6 +238,11 @@ enum err trash_put_write(struct env *env, struct trash_draft *d, const char *dir
 		d->entry->epoch = i32_max(d->entry->epoch, extent.leader_epoch);
 		d->entry->has_log_epoch = true;
 		d->entry->log_epoch = extent.leader_epoch;
+		d->entry->compacted |= extent.has_holes;
+		d->entry->has_compacted |= extent.has_holes;
+		if (d->doubtful_epoch > 0 &&
+		    (extent.last_epoch >= d->doubtful_epoch || d->entry->start == extent.end))
+			return ERR_NOT_FOUND;
 	}
 	return trash_manifest_write(env, dir, d->entry, false);
 }
@@ -341,7 +371,8 @@ struct trash_put *trash_put_begin(struct partition *p, Weir__TrashReason reason)
 				   .now_ms = env_mono_ms(s->env),
 				   .is_on = s->broker->trash && trash_retention_choose(s, t) != 0,
 				   .run = p->trash_run };
-	put->draft = describe_entry(s, p->dir, str_of(p->dir_name), t, describe_replica(p, reason));
+	put->draft = describe_entry(s, p->dir, str_of(p->dir_name), NAME_OF_PART, t,
+				    describe_replica(p, reason));
 	p->trash_run = NULL;
 	return put;
 }

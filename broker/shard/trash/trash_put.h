@@ -26,20 +26,24 @@ void trash_put_end(struct trash_put *, struct partition *); /* NULL is fine */
 bool trash_put_skip_trim(struct partition *);
 void trash_put_end_run(struct partition *); /* the next trim makes a new entry */
 
-/* The manifest of a deleted topic's replica, until its directory is renamed (removal.h). */
+/* The manifest of a whole replica, until its directory is renamed (removal.h). */
 struct trash_draft {
 	struct trash *trash; /* whose listings wait for this entry, or NULL */
 	struct uuid unique; /* of the new name */
 	Weir__TrashEntry *entry;
 	bool is_measured; /* the log was open: the entry has its offsets */
+	int32_t doubtful_epoch; /* not 0: only a log that ends before this epoch is kept */
 };
-/* Both return NULL when it does not go to the trash.  The topic may be NULL. */
+/* For a deleted topic, which may be NULL.  Returns NULL when it does not go to the trash. */
 struct trash_draft *trash_put_draft(struct partition *, const struct image_topic *);
+/* The same for a replica that has moved away, and may have records that its leader lacks. */
+struct trash_draft *trash_put_draft_moved(struct partition *, const struct image_topic *);
 struct trash_draft *trash_put_draft_found(struct shard *, const struct dirs_row *,
-					  struct uuid topic_id);
+					  const struct image_topic *, int32_t partition);
 /* The same for an outdated copy of an open replica, in another log directory. */
 struct trash_draft *trash_put_draft_outdated(struct partition *, int dir);
 /* A job has changed the log of a partition that was dropped meanwhile. */
 void trash_put_update_draft(struct partition *);
+/* ERR_NOT_FOUND: the log has nothing to keep. */
 must_check enum err trash_put_write(struct env *, struct trash_draft *, const char *dir);
 void trash_put_free(struct trash_draft *); /* NULL is fine */

@@ -1,0 +1,155 @@
+#!/usr/bin/python3
+"""moved_replicas.py - no reassignment or cancel deletes the only copy of acknowledged records."""
+import os
+import sys
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from lib.clients import producer, read_all, send_ok, values
+from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.wire import reassign, reassignments
+from reassign import BAD_ASSIGNMENT, not_hosted, replicas
+from restored_broker import CHECKPOINT_OFTEN, back_up, restore, stop, wait_checkpointed, write
+from share_leader import elect_unclean
+
+
+def list_trash(c):
+    return c.json("trash", "list")["items"]
+
+
+def move(c, targets):
+    expect_eq(reassign(c, "t", {0: targets}, broker=targets[0]), {}, "refusals")
+
+
+def wait_moved(c):
+    wait_for(lambda: not reassignments(c, broker=3), 60, "the end of the move")
+
+
+def restore_truncated(c, broker):
+    """Returns the keys and values of the only entry of the trash."""
+    entry, = wait_for(lambda: list_trash(c), 30, "an entry of the trash")
+    expect_eq((entry["reason"], entry["brokers"]), ("truncated", [broker]), "the entry")
+    c.weir("trash", "restore", entry["id"], "--as", "saved")
+    return [(m.key(), m.value()) for m in read_all(c, "saved")]
+
+
+def write_past_broker_2(c, **configs):
+    """Only broker 1 has the second record."""
+    c.create("t", [[1, 2]], min_insync_replicas=1, **configs)
+    p = producer(c)
+    send_ok(p, "t", b"shared", key=b"a")
+    c.kill(2)
+    c.wait_isr("t", [1])
+    send_ok(p, "t", b"only", key=b"b")
+    return p
+
+
+def elect_broker_2(c):
+    c.restart(2)
+    wait_for(lambda: elect_unclean(c) == 2, 30, "the unclean election")
+    send_ok(producer(c), "t", b"other", key=b"c")
+
+
+@test
+def a_former_leader_that_was_moved_away_while_down_keeps_its_records_in_the_trash():
+    with Cluster() as c:
+        p = write_past_broker_2(c, cleanup_policy="compact")
+
+        def has_holes():
+            send_ok(p, "t", b"again", key=b"a")
+            c.weir("topics", "compact", "t", check=False)    # broker 2 is down
+            return b"shared" not in values(c, "t")
+        wait_for(has_holes, 60, "a compaction")
+        acknowledged = {m.key(): m.value() for m in read_all(c, "t")}
+        c.kill(1)
+        elect_broker_2(c)
+        move(c, [2, 3])
+        wait_moved(c)
+        c.restart(1)
+        not_hosted(c, 1, "t")
+        c.kill(1)    # the entry survives a restart
+        c.restart(1)
+        expect_eq(dict(restore_truncated(c, 1)), acknowledged, "the restored records")
+
+
+@test
+def a_former_leader_that_was_moved_away_while_paused_keeps_its_records_in_the_trash():
+    with Cluster() as c:
+        write_past_broker_2(c)
+        c.pause(1)
+        elect_broker_2(c)
+        move(c, [2, 3])
+        wait_moved(c)
+        c.resume(1)
+        not_hosted(c, 1, "t")
+        expect_eq(restore_truncated(c, 1), [(b"a", b"shared"), (b"b", b"only")], "the restored records")
+
+
+@test
+def replicas_that_have_followed_since_an_unclean_election_leave_nothing_in_the_trash():
+    with Cluster() as c:
+        write_past_broker_2(c)
+        c.kill(1)
+        elect_broker_2(c)
+        c.restart(1)
+        c.wait_isr("t", [1, 2])
+        c.weir("trash", "purge", "t", "--yes")
+        c.kill(1)
+        move(c, [3])
+        wait_moved(c)
+        c.restart(1)
+        for broker in (1, 2):
+            not_hosted(c, broker, "t")
+        expect_eq(list_trash(c), [], "the trash")
+
+
+@test
+def a_move_waits_for_a_conflict_and_then_keeps_the_followers_records_in_the_trash():
+    with Cluster(conf=CHECKPOINT_OFTEN) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1)
+        write(c, b"old")
+        back_up(c, 1)
+        c.wait_isr("t", [1, 2])
+        write(c, b"new")
+        wait_checkpointed(c, 2, 1, 2)
+        stop(c, 3, 2, 1)
+        restore(c, 1, replace=True)
+        c.restart(1)
+        write(c, b"other")
+        move(c, [1, 3])
+        c.restart(2)
+        wait_for(lambda: c.json("partitions", "resolve")["items"], 30, "the conflict")
+        expect_eq(reassign(c, "t", {0: [1]})[0][0], BAD_ASSIGNMENT, "another move without the follower")
+        c.restart(3)
+        c.wait_isr("t", [1, 3])
+        expect(reassignments(c) and b"new" in c.log_bytes(2, "t"), "the move waits, and the follower keeps its log")
+        c.weir("partitions", "resolve", "--keep", "leader", "--yes")
+        wait_moved(c)
+        not_hosted(c, 2, "t")
+        expect_eq(values(c, "t"), [b"old", b"other"], "the leader's records")
+        expect_eq(restore_truncated(c, 2), [(None, b"old"), (None, b"new")], "the follower's records")
+
+
+@test
+def a_cancel_keeps_an_added_replica_that_led_last():
+    with Cluster(brokers=4) as c:
+        c.create("t", [[1]], min_insync_replicas=1)
+        write(c, b"first")
+        c.kill(3)
+        move(c, [4, 3])
+        c.wait_isr("t", [1, 4])
+        c.kill(1)
+        c.wait_leader("t", other_than=1)
+        write(c, b"only")
+        c.kill(4)
+        c.restart(1)
+        refusal = c.weir("replicas", "cancel", "t-0", check=False)
+        expect(refusal.returncode != 0 and "unclean" in refusal.stdout + refusal.stderr, f"the cancel: {refusal}")
+        c.restart(4)
+        c.restart(3)
+        wait_moved(c)
+        expect_eq(replicas(c, "t"), {0: [4, 3]}, "the replicas")
+        expect_eq(values(c, "t"), [b"first", b"only"], "the records")
+
+
+if __name__ == "__main__":
+    main()
