@@ -209,7 +209,8 @@ static struct open_job *open_job_new(struct partition *p, struct dirs_row *found
 	if (found) {
 		j->options.clean = dirs->v[p->dir].was_clean && !atomic_load(&found->taken);
 		j->options.is_unsure = dirs_are_unsure(dirs);
-		j->options.is_vouched = !j->options.is_unsure;
+		/* The controller may vouch although a kill has left different epochs. */
+		j->options.is_vouched = dirs_previous_epoch(dirs) >= 0;
 		j->options.recovery_point = found->recovery_point;
 		j->options.start_offset = found->log_start;
 		j->stray_id = prng_uuid(&s->env->prng);
@@ -565,14 +566,15 @@ static void load_reconcile(const struct open_job *j)
 	static const struct dirs_row none;
 	struct partition *p = j->p;
 	const struct dirs_row *saved = j->found && j->left == LEFT_OURS ? j->found : &none;
+	bool is_current = j->options.is_vouched && !j->options.is_unsure;
 	int64_t removed_to =
 		i64_max(saved->tombstones_removed_to, j->options.clean ? 0 : p->compacted_to);
 
 	if ((!j->options.clean || saved == &none) && plog_has_holes(p->log))
 		removed_to = i64_max(removed_to, plog_segment_base(p->log, plog_end(p->log)));
-	if (j->options.is_vouched)
+	if (is_current)
 		p->reconcile.checkpointed_high_watermark = saved->high_watermark;
-	if (!j->options.is_vouched || saved->high_watermark > plog_end(p->log))
+	if (!is_current || saved->high_watermark > plog_end(p->log))
 		removed_to = i64_min(removed_to, plog_end(p->log));
 	p->reconcile.tombstones_removed_to = p->reconcile.expired_to = removed_to;
 }
