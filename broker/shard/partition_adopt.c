@@ -207,17 +207,34 @@ static void take_conf(struct partition *p, const struct image_topic *t)
 	tier_task_refresh(p);
 }
 
+/* As in Kafka, the list names the leader.  An entry for a follower limits that one only. */
+static uint32_t find_throttled(const struct partition *p, const struct image_ids *all,
+			       struct str list)
+{
+	uint32_t mask = 0;
+
+	if (topic_conf_throttles(list, p->number, p->shard->broker->conf->node_id))
+		return UINT32_MAX;
+	for (int32_t i = 0; i < all->n; i++)
+		if (topic_conf_throttles(list, p->number, all->v[i]))
+			mask |= 1u << i;
+	return mask;
+}
+
+/* A move's throttle is for its copies: it must not keep a restarted follower out of the ISR. */
 static void resolve_throttles(struct partition *p, const struct image_topic *t)
 {
-	struct str leader = image_topic_config(t, STR("leader.replication.throttled.replicas"));
+	struct str name = STR("leader.replication.throttled.replicas");
 	struct str follower = image_topic_config(t, STR("follower.replication.throttled.replicas"));
-	const struct image_ids *all = &image_partition(t, p->number)->replicas;
+	const struct image_partition *ip = image_partition(t, p->number);
 	int32_t self = p->shard->broker->conf->node_id;
+	uint32_t adding = 0;
 
-	/* As in Kafka, the list names the leader.  An entry for a follower limits that one only. */
-	p->slow = topic_conf_throttles(leader, p->number, self) ? UINT32_MAX : 0;
-	for (int32_t i = 0; i < all->n; i++)
-		if (topic_conf_throttles(leader, p->number, all->v[i]))
-			p->slow |= 1u << i;
+	for (int32_t i = 0; i < ip->replicas.n; i++)
+		if (image_ids_has(&ip->adding, ip->replicas.v[i]))
+			adding |= 1u << i;
+	p->slow = find_throttled(p, &ip->replicas, image_topic_lasting_config(t, name));
+	if (adding)
+		p->slow |= adding & find_throttled(p, &ip->replicas, image_topic_config(t, name));
 	p->is_slow = topic_conf_throttles(follower, p->number, self);
 }

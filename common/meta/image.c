@@ -213,6 +213,18 @@ struct str image_topic_config(const struct image_topic *t, struct str name)
 								: (struct str){ NULL, 0 };
 }
 
+struct str image_topic_lasting_config(const struct image_topic *t, struct str name)
+{
+	int32_t at;
+
+	if (!config_find(t->configs, t->n_configs, name, &at))
+		return (struct str){ NULL, 0 };
+	if (str_null(t->configs[at].after_moves))
+		return t->configs[at].value;
+	return t->configs[at].after_moves.n > 0 ? t->configs[at].after_moves
+						: (struct str){ NULL, 0 };
+}
+
 struct str image_topic_default(const struct image_topic *t, struct str name)
 {
 	int32_t at;

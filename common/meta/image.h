@@ -183,6 +183,8 @@ struct str image_group_config(const struct image *, struct str group, struct str
 struct str image_subscription_config(const struct image *, struct str subscription,
 				     struct str name);
 struct str image_topic_config(const struct image_topic *, struct str name);
+/* The same, but without the throttles that end with the current moves. */
+struct str image_topic_lasting_config(const struct image_topic *, struct str name);
 struct str image_topic_default(const struct image_topic *, struct str name);
 /* What that broker was answered; null: not remembered. */
 struct str image_answer(const struct image *, int32_t broker, int64_t epoch, int64_t number);

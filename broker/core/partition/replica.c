@@ -71,6 +71,7 @@ void replica_init(struct replica *r, int32_t self, int64_t lag_max_ms)
 			       .min_isr = 1,
 			       .flushed = INT64_MAX,
 			       .lag_max_ms = lag_max_ms,
+			       .reached_ms = TIME_NEVER,
 			       .expand_after_ms = TIME_NEVER };
 }
 
@@ -407,6 +408,8 @@ static void take_append(struct replica *r, const struct replica_event *ev,
 	r->log_end = ev->appended.log_end;
 	if (r->role == REPLICA_LEADER)
 		return;
+	if (r->log_end >= ev->appended.leader_high_watermark)
+		r->reached_ms = ev->now_ms;
 	high = i64_min(ev->appended.leader_high_watermark, r->log_end);
 	out->hw_moved = high > r->high_watermark;
 	r->high_watermark = i64_max(high, r->high_watermark);
@@ -681,6 +684,18 @@ int32_t replica_find_laggard(const struct replica *r, int64_t now_ms)
 		}
 	}
 	return id;
+}
+
+bool replica_is_awaited(const struct replica *r, int32_t id, int64_t now_ms)
+{
+	int at = at_of(r, id);
+
+	if (at < 0)
+		return false;
+	if (r->isr & bit(at))
+		return true;
+	return r->role == REPLICA_LEADER ? counts(r, at, now_ms)
+					 : id == r->self && now_ms - r->reached_ms <= r->lag_max_ms;
 }
 
 /* Besides the maximal isr, wait for whoever is about to join: else a leader alone in its isr runs

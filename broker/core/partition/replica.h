@@ -53,6 +53,7 @@ struct replica {
 	int64_t flushed; /* of our log what is below counts; INT64_MAX: all, synced or not */
 	int32_t min_isr;                 /* the topic's min.insync.replicas */
 	int64_t lag_max_ms;              /* replica.lag.time.max.ms */
+	int64_t reached_ms; /* follower: when its log last reached the leader's high watermark */
 	int32_t n_peers;                 /* the assignment, self included when hosted here */
 	struct replica_peer near[REPLICAS_NEAR]; /* see replica_peers */
 	struct replica_peer *far;        /* heap; NULL: they are near */
@@ -155,6 +156,9 @@ int32_t replica_min_isr(const struct replica *); /* min(min.insync.replicas, ass
 /* Leader: the broker that holds the high watermark back, which is this one while its own sync
  * does; -1: none. */
 int32_t replica_find_laggard(const struct replica *, int64_t now_ms);
+/* Does the high watermark wait for this replica, which it also does for one that is about to join
+ * the ISR?  A follower knows only of itself, and may say so too often. */
+bool replica_is_awaited(const struct replica *, int32_t id, int64_t now_ms);
 uint32_t replica_maximal_isr(const struct replica *);
 const struct replica_peer *replica_peer_of(const struct replica *, int32_t id); /* or NULL */
 uint32_t replica_mask_of(const struct replica *, const int32_t *ids, int32_t n); /* of those */

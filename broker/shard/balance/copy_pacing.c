@@ -114,13 +114,13 @@ void copy_pacing_adopt(struct partition *p, const struct image_partition *ip)
 	p->paced = paced;
 }
 
-/* Produces wait for a replica from the moment that it is proposed for the ISR.  They also wait for
- * it while too few replicas are in sync. */
+/* Produces wait for a replica that has caught up, and for any while too few are in sync. */
 bool copy_pacing_limits_replica(const struct partition *p, int32_t broker)
 {
 	const struct replica *r = &p->replica;
 
-	return p->paced && (p->paced & ~replica_maximal_isr(r) & replica_mask_of(r, &broker, 1)) &&
+	return p->paced && (p->paced & replica_mask_of(r, &broker, 1)) &&
+	       !replica_is_awaited(r, broker, env_mono_ms(p->shard->env)) &&
 	       replica_isr_count(r) >= replica_min_isr(r);
 }
 

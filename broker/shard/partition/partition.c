@@ -42,7 +42,7 @@ bool partition_is_in_sync(const struct partition *p, int32_t id)
 	return (p->replica.isr & replica_mask_of(&p->replica, &id, 1)) != 0;
 }
 
-/* One in sync is never slowed down: produces wait for it. */
+/* A replica that produces wait for is never slowed down. */
 bool partition_throttles(const struct partition *p, int32_t follower)
 {
 	bool is_named =
@@ -50,7 +50,7 @@ bool partition_throttles(const struct partition *p, int32_t follower)
 			? p->is_slow
 			: (p->slow && (p->slow & replica_mask_of(&p->replica, &follower, 1)));
 
-	return is_named && !partition_is_in_sync(p, follower);
+	return is_named && !replica_is_awaited(&p->replica, follower, env_mono_ms(p->shard->env));
 }
 
 void partition_resolve_conf(struct partition *p, const struct image_topic *t)

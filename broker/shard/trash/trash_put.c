@@ -79,16 +79,15 @@ static void describe_topic(struct arena *mem, Weir__TrashEntry *e, const struct 
 	add_ids(e->complete, &e->n_complete, &ip->elr);
 	e->configs = arena_must(mem, sizeof(*e->configs) * (size_t)(t->n_configs + 1));
 	for (int32_t i = 0; i < t->n_configs; i++) {
-		struct str after_moves = t->configs[i].after_moves; /* a throttle ends with them */
+		struct str value = image_topic_lasting_config(t, t->configs[i].name);
 		Weir__TrashConfig *c;
 
-		if (!str_null(after_moves) && after_moves.n == 0)
+		if (str_null(value))
 			continue;
 		c = e->configs[e->n_configs++] = arena_must(mem, sizeof(*c));
 		weir__trash_config__init(c);
 		c->name = copy_text(mem, t->configs[i].name);
-		c->value =
-			copy_text(mem, str_null(after_moves) ? t->configs[i].value : after_moves);
+		c->value = copy_text(mem, value);
 	}
 }
 

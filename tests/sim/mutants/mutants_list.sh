@@ -273,7 +273,7 @@ mutant start_keeps_what_moved_away broker/shard/shard_image.c \
 	's/\tif \(!was\)\n\t\tremove_moved\(s, evidence\);\n/\t(void)remove_moved;\n/'
 by scene/a_leader_slows_only_who_catches_up
 mutant throttle_slows_those_in_sync_KIP_73 broker/shard/partition/partition.c \
-	's/return is_named && !partition_is_in_sync\(p, follower\);/return is_named;/'
+	's/return is_named && !replica_is_awaited.*?;/return is_named;/'
 by scene/a_leader_slows_only_who_catches_up
 mutant leader_minds_no_throttle_KIP_73 broker/shard/serve/read.c \
 	's/if \(rate != THROTTLE_NONE &&/if (false \&\&/'

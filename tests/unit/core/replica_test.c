@@ -760,3 +760,33 @@ TEST(a_consumer_is_redirected_only_to_an_in_sync_follower_that_has_its_offset)
 	EXPECT_EQ(select_in_rack(&r, 3, 9, 10), -1);
 	replica_fini(&r);
 }
+
+TEST(a_follower_that_has_caught_up_is_awaited_before_it_joins)
+{
+	struct replica r = leader_of_three();
+
+	assign(&r, 1000, (struct given){ 1, 5, 11, { 1, 2 }, false });
+	append(&r, 10);
+	fetched(&r, 2, 10, 1000);
+	fetched(&r, 3, 0, 1000);
+	EXPECT(replica_is_awaited(&r, 2, 1000) && !replica_is_awaited(&r, 3, 1000));
+	append(&r, 20);
+	fetched(&r, 2, 20, 1000);
+	fetched(&r, 3, 10, 1000);
+	EXPECT(!fx.propose_isr && replica_is_awaited(&r, 3, 1000 + LAG));
+	EXPECT(!replica_is_awaited(&r, 3, 1001 + LAG) && !replica_is_awaited(&r, 4, 1000));
+}
+
+TEST(a_follower_counts_as_awaited_after_it_has_reached_the_high_watermark)
+{
+	struct replica_event ev = { .kind = REPLICA_EV_APPENDED, .appended = { 5, 10, 0 } };
+	struct replica r;
+
+	replica_init(&r, 3, LAG);
+	assign(&r, 0, (struct given){ 1, 5, 10, { 1, 2 }, false });
+	step(&r, ev);
+	EXPECT(!replica_is_awaited(&r, 3, 0));
+	ev.appended.log_end = 10;
+	step(&r, ev);
+	EXPECT(replica_is_awaited(&r, 3, LAG) && !replica_is_awaited(&r, 3, LAG + 1));
+}
