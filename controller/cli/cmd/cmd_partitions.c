@@ -216,7 +216,8 @@ const struct cmd partitions_commands[] = {
 	  "differs or a replica is missing. Replicas of a compacted topic must agree on the "
 	  "latest\n"
 	  "value of each key, and on the current leader's records in the last segment. A note\n"
-	  "counts the older records that only some replicas still have.",
+	  "counts the older records that only some replicas still have. A replica that a move\n"
+	  "is still copying is not compared.",
 	  "weir partitions verify orders", .json = JSON_COMPARISONS, .complete = COMPLETE_TOPICS,
 	  .run = cmd_partitions_verify, .flags = { FLAGS_LOCAL } },
 	{ "partitions resolve", "[TOPIC-PARTITION...]", 0, CLI_ARGS_MAX,

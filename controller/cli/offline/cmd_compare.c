@@ -22,6 +22,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define BUFFER_WAIT_MS 1000 /* well above the 250 ms for which a broker buffers journaled appends */
+
 static const struct out_column columns[] = {
 	{ "PARTITION", "partition", OUT_LEFT },
 	{ "REPLICAS", "replicas", OUT_RIGHT },
@@ -33,58 +35,73 @@ static const struct out_column columns[] = {
 	{ "VERDICT", "verdict", OUT_LEFT },
 };
 
-/* The directories that are there; the others are told on stderr. */
-static int present(const char *name, const char *const *dirs, int n, const char **there)
-{
-	int n_there = 0;
+/* Of one partition's directories. */
+struct comparison {
+	const char *name;
+	int64_t bound;
+	const char *absent[COMPARE_REPLICAS_MAX];
+	int n_absent, n_present;
+	enum err err;
+	struct compare_result result;
+};
 
+static void compare_dirs(struct cli *cli, struct comparison *c, const char *const *dirs, int n,
+			 int32_t leader_epoch)
+{
+	const char *present[COMPARE_REPLICAS_MAX];
+	struct compare_order order;
+
+	c->n_absent = c->n_present = 0;
 	for (int i = 0; i < n; i++) {
 		if (access(dirs[i], F_OK) == 0)
-			there[n_there++] = dirs[i];
+			present[c->n_present++] = dirs[i];
 		else
-			fprintf(stderr, "%s: there is no %s\n", name, dirs[i]);
+			c->absent[c->n_absent++] = dirs[i];
 	}
-	return n_there;
+	order = (struct compare_order){ present, c->n_present, c->bound,
+					c->n_absent == 0 ? leader_epoch : -1 };
+	c->result = (struct compare_result){ .same = true };
+	c->err = c->n_present ? compare_replicas(cli, &order, &c->result) : ERR_OK;
 }
 
-/* One partition compared and put into the table; a difference is told on stderr. */
-static bool compare_one(struct out *o, const char *name, const char *const *dirs, int n,
-			int64_t bound, int32_t leader_epoch)
+static bool is_equal(const struct comparison *c)
 {
-	struct compare_result r = { .same = true };
-	const char *there[COMPARE_REPLICAS_MAX];
-	int n_there = present(name, dirs, n, there);
-	bool is_whole = n_there == n;
-	struct compare_order order = { there, n_there, bound, is_whole ? leader_epoch : -1 };
-	enum err e = n_there ? compare_replicas(o->cli, &order, &r) : ERR_OK;
-	const char *verdict = e           ? "unreadable"
-			      : !r.same   ? "DIFFERENT"
-			      : !is_whole ? "missing"
-					  : "equal";
+	return !c->err && c->result.same && c->n_absent == 0 && c->result.to >= c->bound;
+}
 
-	out_z(o, name);
-	out_i64(o, n_there);
-	out_i64(o, i64_max(0, r.from));
-	out_i64(o, r.to);
-	out_i64(o, bound);
-	out_i64(o, r.batches);
-	out_i64(o, r.bytes);
-	o->color = e || !r.same || !is_whole ? OUT_RED : OUT_GREEN;
+/* Adds a row to the table, and explains a difference on stderr. */
+static void print_comparison(struct out *o, const struct comparison *c)
+{
+	const struct compare_result *r = &c->result;
+	const char *verdict = c->err        ? "unreadable"
+			      : !r->same    ? "DIFFERENT"
+			      : c->n_absent ? "missing"
+					    : "equal";
+
+	out_z(o, c->name);
+	out_i64(o, c->n_present);
+	out_i64(o, i64_max(0, r->from));
+	out_i64(o, r->to);
+	out_i64(o, c->bound);
+	out_i64(o, r->batches);
+	out_i64(o, r->bytes);
+	o->color = c->err || !r->same || c->n_absent ? OUT_RED : OUT_GREEN;
 	out_z(o, verdict);
-	if (e)
-		fprintf(stderr, "%s: %s\n", name, err_text(e));
-	else if (!r.same)
-		fprintf(stderr, "%s: %s\n", name, r.why);
-	else if (n_there && r.to < bound)
+	for (int i = 0; i < c->n_absent; i++)
+		fprintf(stderr, "%s: there is no %s\n", c->name, c->absent[i]);
+	if (c->err)
+		fprintf(stderr, "%s: %s\n", c->name, err_text(c->err));
+	else if (!r->same)
+		fprintf(stderr, "%s: %s\n", c->name, r->why);
+	else if (c->n_present && r->to < c->bound)
 		fprintf(stderr,
 			"%s: the files end at %" PRId64 ", below the high watermark %" PRId64 "\n",
-			name, r.to, bound);
-	else if (r.lone_records > 0)
+			c->name, r->to, c->bound);
+	else if (r->lone_records > 0)
 		fprintf(stderr,
 			"note: %s is compacted: the latest value of each key is equal, but %" PRId64
 			" or more other records are not on every replica, and were not compared\n",
-			name, r.lone_records);
-	return !e && r.same && is_whole && r.to >= bound;
+			c->name, r->lone_records);
 }
 
 /* ---- weir log compare ------------------------------------------------------------------------ */
@@ -188,17 +205,20 @@ static int collect(struct cli *cli, struct names *names)
 
 static bool compare_named(struct out *o, const char *name, int64_t below)
 {
-	int64_t bound = below >= 0 ? below : checkpointed(o->cli, name);
+	struct comparison c = { .name = name,
+				.bound = below >= 0 ? below : checkpointed(o->cli, name) };
 	const char *dirs[COMPARE_REPLICAS_MAX];
 
-	if (bound < 0) {
+	if (c.bound < 0) {
 		fprintf(stderr, "%s: no checkpoint has its high watermark; add --below OFFSET\n",
 			name);
 		return false;
 	}
 	for (int i = 0; i < o->cli->n_args; i++)
 		dirs[i] = arena_printf(&o->cli->mem, "%s/%s", o->cli->args[i], name).at;
-	return compare_one(o, name, dirs, o->cli->n_args, bound, -1);
+	compare_dirs(o->cli, &c, dirs, o->cli->n_args, -1);
+	print_comparison(o, &c);
+	return is_equal(&c);
 }
 
 int cmd_log_compare(struct cli *cli)
@@ -233,11 +253,49 @@ static bool is_meant(const struct cli *cli, struct str topic, const char *partit
 	return cli->n_args == 0;
 }
 
+static const char *format_name(struct cli *cli, const struct image_topic *t, int32_t partition)
+{
+	return arena_printf(&cli->mem, "%.*s-%d", (int)t->name.n, t->name.at, partition).at;
+}
+
+static int check_names(struct cli *cli, const struct image *image)
+{
+	for (int i = 0; i < cli->n_args; i++) {
+		const struct image_topic *t;
+		struct str topic;
+		int32_t number;
+
+		if (image_topic_named(image, str_of(cli->args[i])) ||
+		    (logdir_parse(str_of(cli->args[i]), &topic, &number) &&
+		     (t = image_topic_named(image, topic)) && image_partition(t, number) &&
+		     strcmp(format_name(cli, t, number), cli->args[i]) == 0))
+			continue;
+		return cli_fail(cli, CLI_MISSING,
+				"no such topic or partition: %s; see: weir partitions list",
+				cli->args[i]);
+	}
+	return CLI_OK;
+}
+
+static void compare_partition(struct local *l, const struct image_partition *part,
+			      const struct image_ids *brokers, struct comparison *c)
+{
+	const char *dirs[COMPARE_REPLICAS_MAX];
+
+	for (int32_t i = 0; i < brokers->n; i++)
+		dirs[i] = local_partition_dir(l, brokers->v[i], c->name);
+	compare_dirs(l->cli, c, dirs, brokers->n, part->leader_epoch);
+}
+
+/* Running brokers buffer appends, and trim or move files.  A real difference is still there when
+ * the buffers have been written, at `written_ms`. */
 static bool verify_one(struct out *o, struct local *l, const struct partition_offsets *p,
-		       const char *name)
+		       const char *name, int64_t written_ms)
 {
 	const struct image_partition *part = image_partition(p->topic, p->number);
-	const char *dirs[COMPARE_REPLICAS_MAX];
+	struct image_ids copying = image_ids_without(&part->adding, &part->isr);
+	struct image_ids brokers = image_ids_without(&part->replicas, &copying);
+	struct comparison c = { .name = name, .bound = p->at.hw };
 
 	if (p->at.hw < 0) {
 		fprintf(stderr,
@@ -246,9 +304,17 @@ static bool verify_one(struct out *o, struct local *l, const struct partition_of
 			name);
 		return false;
 	}
-	for (int32_t i = 0; i < part->replicas.n; i++)
-		dirs[i] = local_partition_dir(l, part->replicas.v[i], name);
-	return compare_one(o, name, dirs, part->replicas.n, p->at.hw, part->leader_epoch);
+	compare_partition(l, part, &brokers, &c);
+	if (!is_equal(&c)) {
+		cli_sleep_ms(i64_max(0, written_ms - cli_now_ms()));
+		compare_partition(l, part, &brokers, &c);
+	}
+	print_comparison(o, &c);
+	for (int32_t i = 0; i < copying.n; i++)
+		fprintf(stderr,
+			"note: %s is still being copied to broker %d, which was not compared\n",
+			name, copying.v[i]);
+	return is_equal(&c);
 }
 
 static int verify_all(struct cli *cli, struct local *l, const struct view *v, struct out *o)
@@ -256,19 +322,19 @@ static int verify_all(struct cli *cli, struct local *l, const struct view *v, st
 	struct offsets at;
 	int code = CLI_OK, n = 0;
 	bool is_tiered = false;
+	int64_t written_ms;
 
 	offsets_load(cli, v, NULL, 0, &at);
+	written_ms = cli_now_ms() + BUFFER_WAIT_MS;
 	for (int i = 0; i < at.n; i++) {
 		const struct image_topic *t = at.v[i].topic;
-		const char *name = arena_printf(&cli->mem, "%.*s-%d", (int)t->name.n, t->name.at,
-						at.v[i].number)
-					   .at;
+		const char *name = format_name(cli, t, at.v[i].number);
 
 		if (!is_meant(cli, t->name, name))
 			continue;
 		n++;
 		is_tiered |= remote_log_find(v->image, t->id, at.v[i].number) != NULL;
-		if (!verify_one(o, l, &at.v[i], name))
+		if (!verify_one(o, l, &at.v[i], name, written_ms))
 			code = CLI_FAILED;
 	}
 	if (is_tiered)
@@ -299,7 +365,7 @@ int cmd_partitions_verify(struct cli *cli)
 	local_init(&l, cli);
 	if ((code = local_open(&l)) || (code = view_load(cli, &v)))
 		return code;
-	if ((code = check_cluster(cli, &l, &v))) {
+	if ((code = check_cluster(cli, &l, &v)) || (code = check_names(cli, v.image))) {
 		view_fini(&v);
 		return code;
 	}
