@@ -201,8 +201,9 @@ static void put_partitions(struct writer *w, const struct metrics_source *s)
 	prom_one(w, REPLICAS("leadercount"), "gauge", "Partitions that this broker leads.",
 		 led.partitions);
 	prom_one(w, REPLICAS("underreplicatedpartitions"), "gauge",
-		 "Partitions that this broker leads and that have a replica out of sync.",
-		 led.under_replicated);
+		 "Partitions that this broker leads and that have a replica out of sync, other "
+		 "than one that a move adds.",
+		 led.under_replicated - led.copying);
 	prom_one(w, REPLICAS("underminisrpartitioncount"), "gauge",
 		 "Partitions that this broker leads and whose ISR is below min.insync.replicas.",
 		 led.under_min);

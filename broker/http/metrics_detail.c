@@ -165,7 +165,7 @@ static int64_t value_of(const struct row *r, enum what what)
 	case REPLICAS_KAFKA: return p->replicas.n;
 	case IN_SYNC: return p->isr.n;
 	case PREFERRED: return census_is_preferred(p);
-	case SHORT: return c.under_replicated;
+	case SHORT: return c.under_replicated - c.copying;
 	case UNDER_MIN: return c.under_min;
 	case AT_MIN: return c.at_min;
 	case BYTES: return r->bytes;
@@ -187,7 +187,8 @@ void detail_metrics(struct writer *w, const struct detail *d)
 		{ OF_TOPIC("in_sync_replica"), "In-sync replicas of the partition.", IN_SYNC },
 		{ OF_TOPIC("leader_is_preferred"), "1 if the preferred replica is the leader.",
 		  PREFERRED },
-		{ OF_TOPIC("under_replicated_partition"), "1 if a replica is out of sync.", SHORT },
+		{ OF_TOPIC("under_replicated_partition"),
+		  "1 if a replica is out of sync, other than one that a move adds.", SHORT },
 		{ "kafka_cluster_partition_underminisr",
 		  "1 if the ISR is below min.insync.replicas, so that acks=all is refused.",
 		  UNDER_MIN },

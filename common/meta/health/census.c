@@ -17,6 +17,8 @@ void census_add(struct census *c, const struct image_partition *p, int32_t min_i
 	c->under_min += p->isr.n < min;
 	c->at_min += p->isr.n == min && p->isr.n < p->replicas.n;
 	c->under_replicated += p->isr.n < p->replicas.n;
+	c->copying += p->adding.n > 0 && p->isr.n < p->replicas.n &&
+		      p->replicas.n - p->isr.n == image_ids_without(&p->adding, &p->isr).n;
 	c->not_preferred += !census_is_preferred(p);
 }
 

@@ -6,6 +6,7 @@
 struct census {
 	int32_t partitions, offline; /* offline: without a leader; the others are among the led */
 	int32_t under_min, at_min, under_replicated, not_preferred, recovering, conflicts;
+	int32_t copying; /* under-replicated only because a move has added replicas */
 };
 /* min_isr: the topic's.  One with fewer replicas than that needs all of them, as for its leader. */
 void census_add(struct census *, const struct image_partition *, int32_t min_isr);

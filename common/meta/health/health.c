@@ -134,6 +134,12 @@ static void judge_brokers(struct arena *mem, struct health *h)
 
 static void judge_partitions(struct arena *mem, struct health *h)
 {
+	const char *out_of_sync =
+		h->parts.copying == 0
+			? "have replicas out of sync"
+			: arena_printf(mem, "have replicas out of sync, %d only because of a move",
+				       h->parts.copying)
+				  .at;
 	const struct {
 		const char *name, *what;
 		int32_t n;
@@ -143,8 +149,7 @@ static void judge_partitions(struct arena *mem, struct health *h)
 		{ "min.insync.replicas", "refuse acks=all", h->parts.under_min, GRADE_CRITICAL },
 		{ "margin", "are one failure away from refusing acks=all", h->parts.at_min,
 		  GRADE_WARNING },
-		{ "replication", "have replicas out of sync", h->parts.under_replicated,
-		  GRADE_WARNING },
+		{ "replication", out_of_sync, h->parts.under_replicated, GRADE_WARNING },
 		{ "recovery", "are recovering from an unclean election", h->parts.recovering,
 		  GRADE_WARNING },
 	};

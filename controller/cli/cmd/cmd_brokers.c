@@ -417,7 +417,8 @@ const struct cmd brokers_commands[] = {
 	  "weir brokers api-versions 1", .json = "ApiVersionList[key:int name:str min:int max:int]",
 	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_api_versions },
 	{ "brokers drain", "ID", 1, 1, "move every replica off a broker, to decommission it",
-	  "The broker is listed as drained and gets no new replicas until weir brokers undrain.\n"
+	  "The broker is listed as drained and gets no new replicas until weir brokers undrain,\n"
+	  "unless an assignment names it or a topic is restored from its trash.\n"
 	  "This is the same as weir replicas reassign --drain ID.",
 	  "weir brokers drain 3 --dry-run", .json = JSON_REASSIGNMENTS,
 	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_drain, .flags = { FLAGS_REASSIGN } },

@@ -145,8 +145,10 @@ static void print_next(struct cli *cli, const struct view *v, const struct healt
 	else if (c->n_replaced_voters > 0)
 		printf("  next: %s quorum remove-voter %d --yes && %s quorum add-voter %d\n",
 		       cli->program, c->replaced_voters[0], cli->program, c->replaced_voters[0]);
-	else if (h->parts.under_replicated || h->parts.offline)
+	else if (h->parts.under_replicated > h->parts.copying || h->parts.offline)
 		printf("  next: %s isr list --shrunk\n", cli->program);
+	else if (h->parts.copying)
+		printf("  next: %s replicas status\n", cli->program);
 	else if (v->controller->n_silent_voters > 0 || h->is_leaderless)
 		printf("  next: %s quorum describe\n", cli->program);
 	else

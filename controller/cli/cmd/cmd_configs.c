@@ -254,6 +254,12 @@ static void print_changes(struct cli *cli, const struct view *v, const struct co
 		change_row(&o, c->name, old, value);
 		if (is_json)
 			out_cell(&o, "-", config_loss_json(cli, loss));
+		if (r->type == RESOURCE_TOPIC && str_null(old) && !value &&
+		    !topic_conf_row(str_of(c->name)))
+			fprintf(stderr,
+				"warning: %s is not a topic config; see: weir configs get %s "
+				"--all\n",
+				text_of_user(cli, c->name), text_of_user(cli, cli->args[0]));
 		if (out_is_for_people(cli) && str_null(old) && !value)
 			printf("%s   %s was not set, nothing to unset\n",
 			       text_of_user(cli, cli->args[0]), text_of_user(cli, c->name));

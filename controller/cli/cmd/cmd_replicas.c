@@ -12,6 +12,7 @@
 #include "controller/cli/model/placement/move_dirs.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/model/placement/plan_by_load.h"
+#include "controller/cli/model/placement/plan_effects.h"
 #include "controller/cli/model/placement/plan_space.h"
 #include "controller/cli/model/placement/plan_stalls.h"
 #include "controller/cli/base/out.h"
@@ -216,7 +217,18 @@ static int check_undrain(struct cli *cli, const struct view *v, int32_t *id)
 			*id, *id);
 }
 
-/* The other way round: not what it held before, which others may need by now, but its share. */
+/* An undrain takes no replica from a broker that is out of service. */
+static void note_absent_brokers(const struct image *im)
+{
+	for (int32_t i = 0; i < im->n_brokers; i++)
+		if (!image_broker_active(im, im->brokers[i]->id) && !im->brokers[i]->is_drained)
+			fprintf(stderr,
+				"note: broker %d is out of service and keeps its replicas; to move "
+				"them, run weir brokers drain %d\n",
+				im->brokers[i]->id, im->brokers[i]->id);
+}
+
+/* The broker gets its share, not its former replicas, which others may need by now. */
 int cmd_brokers_undrain(struct cli *cli)
 {
 	struct plan plan = { 0 };
@@ -226,6 +238,8 @@ int cmd_brokers_undrain(struct cli *cli)
 
 	if (!code && !(code = check_undrain(cli, &v, &id)) && !(code = remember(cli, id, false))) {
 		plan_fill(cli, v.image, id, &plan);
+		if (plan.n == 0)
+			note_absent_brokers(v.image);
 		code = carry_out(cli, &v, &plan, false);
 	}
 	view_fini(&v);
@@ -483,6 +497,7 @@ static int carry_out(struct cli *cli, const struct view *v, struct plan *plan, b
 	if (!cancel && !cli_flag(cli, "saved")) {
 		plan_warn_of_space(cli, v, plan);
 		plan_warn_of_stalls(v->image, plan);
+		plan_warn_of_effects(v->image, plan);
 	}
 	if (cli_switch(cli, "dry-run"))
 		return try_out(cli, plan, cancel);

@@ -90,11 +90,15 @@ static void copy_shape(struct cli *cli, const struct image_topic *from, Weir__Cr
 	t->replication_factor = from->n_partitions ? image_factor(from) : -1;
 	t->configs = arena_must(&cli->mem, (size_t)(from->n_configs + 1) * sizeof(*t->configs));
 	for (int32_t i = 0; i < from->n_configs; i++) {
-		Weir__Config *c = t->configs[t->n_configs++] = arena_must(&cli->mem, sizeof(*c));
+		struct str value = image_topic_lasting_config(from, from->configs[i].name);
+		Weir__Config *c;
 
+		if (str_null(value))
+			continue;
+		c = t->configs[t->n_configs++] = arena_must(&cli->mem, sizeof(*c));
 		weir__config__init(c);
 		c->name = z_of(cli, cli_z(cli, from->configs[i].name));
-		c->value = z_of(cli, cli_z(cli, from->configs[i].value));
+		c->value = z_of(cli, cli_z(cli, value));
 	}
 }
 

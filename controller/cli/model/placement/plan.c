@@ -1,8 +1,10 @@
 /* plan.c - plans in files: Kafka's JSON, and the order of a plan. */
 #include "controller/cli/model/placement/plan.h"
 #include "controller/cli/base/files.h"
+#include "controller/cli/base/out.h"
 #include "common/base/json_read.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define MIN_ITEMS 64
@@ -84,6 +86,22 @@ static int read_dirs(struct cli *cli, const char *path, const struct json_value 
 	return CLI_OK;
 }
 
+/* Kafka's tool ignores it, too.  True: there is one. */
+static bool warn_of_unknown_key(struct cli *cli, const char *path, const struct json_value *item)
+{
+	for (const struct json_value *v = item->first; v; v = v->next) {
+		if (str_eq(v->key, STR("topic")) || str_eq(v->key, STR("partition")) ||
+		    str_eq(v->key, STR("replicas")) || str_eq(v->key, STR("log_dirs")))
+			continue;
+		fprintf(stderr,
+			"warning: %s: \"%s\" is ignored; the keys of a partition are topic, "
+			"partition, replicas and log_dirs\n",
+			path, text_of_user_str(cli, v->key));
+		return true;
+	}
+	return false;
+}
+
 static int read_item(struct cli *cli, const char *path, const struct json_value *from, int at,
 		     struct plan *out)
 {
@@ -139,6 +157,9 @@ int plan_read(struct cli *cli, const char *path, struct plan *out)
 	for (const struct json_value *v = partitions->first; v; v = v->next)
 		if ((code = read_item(cli, path, v, n++, out)))
 			return code;
+	for (const struct json_value *v = partitions->first; v; v = v->next)
+		if (warn_of_unknown_key(cli, path, v))
+			break;
 	/* What goes through a plan topic by topic (throttles, printing) relies on the order. */
 	plan_sort(out);
 	return find_doubles(cli, path, out);

@@ -9,6 +9,7 @@
 #include "common/base/uuid_pb.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client/link.h"
+#include "controller/cli/model/placement/plan_effects.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/groups/subscribers.h"
 #include "controller/cli/model/trash/trash.h"
@@ -533,6 +534,18 @@ static void warn_of_omitted_records(const struct restore *r)
 	}
 }
 
+/* The records return where the trash has them. */
+static void warn_of_drained_brokers(const struct restore *r, const struct image *im)
+{
+	for (int32_t i = 0; i < im->n_brokers; i++) {
+		int n = 0;
+
+		for (int32_t p = 0; p < r->n; p++)
+			n += image_ids_has(&r->plans[p].replicas, im->brokers[i]->id);
+		plan_warn_of_drained(im, im->brokers[i]->id, n);
+	}
+}
+
 /* A trim may end inside a batch. */
 static void note_whole_batches(const struct restore *r)
 {
@@ -633,6 +646,7 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 	if ((code = check_plans(&r, list)) || (code = check_remote_logs(&r)) ||
 	    (code = create_topic(&r, true)) || (code = check_running_consumers(&r, v, list)))
 		return code;
+	warn_of_drained_brokers(&r, v->image);
 	if (cli_switch(cli, "dry-run")) {
 		print_result(&r, "would be restored");
 		warn_of_omitted_records(&r);
