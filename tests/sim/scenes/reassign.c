@@ -1,5 +1,6 @@
 /* reassign.c - replicas that move from X to W while records come in. */
 #include "tests/sim/scenes/lib/scene.h"
+#include "tests/sim/scenes/lib/stage.h"
 
 static void a_replica_moves(struct stage *s)
 {
@@ -33,22 +34,11 @@ static void who_was_away_lets_go(struct stage *s)
 static void slows_only_who_catches_up(struct stage *s, const char *side)
 {
 	open_stage(s, &(struct staging){ .brokers = 4, .min_isr = 2, .lag_ms = 500 });
+	s->padding_bytes = PADDING_BYTES_MAX; /* more than a throttled response holds */
 	acked(s, "M1", ALL);
-	throttle(s, side, "1");
-	hold(s, ANSWERS, X, W);
-	hold(s, QUESTIONS, W, X); /* until X knows of W */
-	reassign(s, "YZW");
-	pass_ms(s, 50);
-	let_go_of(s, QUESTIONS);
-	wait_held(s, ANSWERS); /* to the probe; the next held response must have M1 */
-	hold(s, QUESTIONS, W, X);
-	let_go_of(s, ANSWERS);
-	wait_held(s, QUESTIONS);
-	hold(s, ANSWERS, X, W);
-	let_go_of(s, QUESTIONS);
-	wait_held(s, ANSWERS);
 	acked(s, "M2", ALL);
-	let_go(s);
+	throttle(s, side, "1");
+	reassign(s, "YZW");
 	wait_log(s, W, "M1");
 	pass_ms(s, 3000);
 	expect_log(s, W, "M1");
