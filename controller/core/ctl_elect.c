@@ -194,6 +194,31 @@ static const char *explain_unelected(const struct image *im, const struct image_
 	return obstacle ? obstacle : "not in sync";
 }
 
+/* The candidates that the command has measured, by ascending loss.  The longest log has no count if
+ * a silent replica may have more. */
+static struct image_ids rank_candidates(const Weir__AgreedLoss *a)
+{
+	struct image_ids ids = { .n = 0 };
+	int64_t losses[IMAGE_REPLICAS_MAX];
+
+	for (size_t i = 0; a != NULL && i < a->n_candidates && ids.n < IMAGE_REPLICAS_MAX; i++) {
+		const Weir__LossCandidate *c = a->candidates[i];
+		int64_t loss = c->has_records ? c->records : 0;
+		int32_t at = ids.n;
+
+		if (!c->has_is_exact)
+			continue;
+		for (; at > 0 && losses[at - 1] > loss; at--) {
+			losses[at] = losses[at - 1];
+			ids.v[at] = ids.v[at - 1];
+		}
+		losses[at] = loss;
+		ids.v[at] = c->broker;
+		ids.n++;
+	}
+	return ids;
+}
+
 /* 0 preferred, 1 unclean: the protocol's numbers. */
 static struct verdict elect_one(struct ctl_result *r, const struct image_topic *t,
 				const struct ask *ask)
@@ -220,6 +245,7 @@ static struct verdict elect_one(struct ctl_result *r, const struct image_topic *
 		return (struct verdict){ KERR_ELECTION_NOT_NEEDED, "The partition has a leader." };
 	e = election_of(r, im, t, ask->partition);
 	e.kind = type == 0 ? ELECT_PREFERRED : ELECT_UNCLEAN;
+	e.longest_first = rank_candidates(ask->agreed);
 	x = elect(&e);
 	if (type == 0 && x.to.leader != p->replicas.v[0])
 		return (struct verdict){ KERR_PREFERRED_LEADER_NOT_AVAILABLE,

@@ -10,8 +10,8 @@
  *      not leaving, not shutting down.  Those on slow, full or hung disks come last.  From the
  *      ELR: it is the ISR now
  *   4. nobody, and ISR and ELR are empty: the last known leader; or, if the kind is UNCLEAN, the
- *      first of the assignment that is alive.  Alone in the ISR and marked as recovering, so that
- *      it stays alone until it has made its log good
+ *      live replica that is likely to have most records.  Alone in the ISR and marked as
+ *      recovering, so that it stays alone until it has made its log good
  *   5. nobody: no leader, and who led is remembered
  *
  * The leader epoch grows when the record sets a leader, the partition epoch with every change.  A
@@ -250,21 +250,42 @@ static bool is_missing(const struct election *e, int32_t broker)
 	return replica_dirs_is_missing(e->image, image_partition(e->topic, e->partition), broker);
 }
 
+static int32_t find_live_log(const struct election *e, const struct image_partition *to,
+			     const struct image_ids *ids)
+{
+	for (int32_t i = 0; i < ids->n; i++)
+		if (image_ids_has(&to->replicas, ids->v[i]) && can_lead(e, to, ids->v[i]) &&
+		    !is_missing(e, ids->v[i]))
+			return ids->v[i];
+	return -1;
+}
+
+/* A replica that a move has added may be empty. */
+static int32_t choose_longest_log(const struct election *e, const struct image_partition *to)
+{
+	struct image_ids original = image_ids_without(&to->replicas, &to->adding);
+	int32_t id = find_live_log(e, to, &e->longest_first);
+
+	id = id >= 0 ? id : find_live_log(e, to, &original);
+	return id >= 0 ? id : find_live_log(e, to, &to->adding);
+}
+
 /* The last known leader needs nobody's leave: it is what there was before KIP-966, too, and nothing
  * better can come. */
 static int32_t choose_unclean(const struct election *e, const struct image_partition *to)
 {
+	int32_t longest;
+
 	if (to->isr.n == 0 && to->elr.n == 0 && to->last_known_elr.n == 1 &&
 	    image_ids_has(&to->replicas, to->last_known_elr.v[0]) &&
 	    !is_missing(e, to->last_known_elr.v[0]) && can_lead(e, to, to->last_known_elr.v[0])) {
 		MARK(last_known_leader);
 		return to->last_known_elr.v[0];
 	}
-	for (int32_t i = 0; e->kind == ELECT_UNCLEAN && i < to->replicas.n; i++)
-		if (can_lead(e, to, to->replicas.v[i]) && !is_missing(e, to->replicas.v[i])) {
-			MARK(unclean_election);
-			return to->replicas.v[i];
-		}
+	if (e->kind == ELECT_UNCLEAN && (longest = choose_longest_log(e, to)) >= 0) {
+		MARK(unclean_election);
+		return longest;
+	}
 	/* Only replicas in missing log directories are left: one starts again without its log. */
 	for (int32_t i = 0; e->kind == ELECT_UNCLEAN && i < to->replicas.n; i++)
 		if (can_lead(e, to, to->replicas.v[i]))

@@ -65,6 +65,8 @@ static int tell_loss(struct cli *cli, const struct view *v, Weir__ElectLeaders *
 
 	if (!allowed || out_is_for_people(cli))
 		unclean_loss_print(cli, v, needed);
+	else
+		unclean_loss_measure(cli, v, needed);
 	if (allowed)
 		return CLI_OK;
 	return cli_fail(cli, CLI_UNSAFE,

@@ -8,3 +8,5 @@
  * answer may hold more: they are named, and the loss is not known.  What is shown becomes what is
  * agreed to. */
 void unclean_loss_print(struct cli *, const struct view *, Weir__ElectLeaders *needed);
+/* The same without the table.  The controller elects the candidate with the least loss. */
+void unclean_loss_measure(struct cli *, const struct view *, Weir__ElectLeaders *needed);
