@@ -7,6 +7,7 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok, values
 from lib.cluster import PATIENCE, Cluster, expect_eq, main, test, wait_for
+from share_leader import elect_unclean
 
 SOON = 10 * PATIENCE   # far below the 30 s for which a leader may wait for one that is silent
 
@@ -26,11 +27,10 @@ def its_records_are_deleted_and_the_partition_moves():
         expect_eq(values(c, "t"), [b"to 2", b"to 3"], "what is there")
 
 
-@test
-def an_unclean_election_loses_its_last_records():
+def continue_after_a_loss(is_automatic):
     """Of one producer the new leader has some records, of the other none."""
     with Cluster(brokers=2) as c:
-        c.create("t", [[1, 2]], min_insync_replicas=1, unclean_leader_election_enable="true")
+        c.create("t", [[1, 2]], min_insync_replicas=1, unclean_leader_election_enable=str(is_automatic).lower())
         known, unknown = (producer(c, enable_idempotence=True) for _ in range(2))
         send_ok(known, "t", b"kept")
         c.wait_isr("t", [1, 2])
@@ -41,10 +41,20 @@ def an_unclean_election_loses_its_last_records():
                 send_ok(p, "t", b"lost %d" % i)
         c.kill(1)
         c.restart(2)
-        wait_for(lambda: c.partition("t")["leader"] == 2, 20, "the unclean election")
+        wait_for(lambda: (c.partition("t")["leader"] if is_automatic else elect_unclean(c)) == 2, 20, "the unclean election")
         send_ok(known, "t", b"known", seconds=SOON)
         send_ok(unknown, "t", b"unknown", seconds=SOON)
         expect_eq(values(c, "t"), [b"kept", b"known", b"unknown"], "what is there")
+
+
+@test
+def an_unclean_election_loses_its_last_records():
+    continue_after_a_loss(is_automatic=True)
+
+
+@test
+def producers_do_not_wait_for_records_that_an_operator_has_given_up():
+    continue_after_a_loss(is_automatic=False)
 
 
 if __name__ == "__main__":

@@ -10,9 +10,9 @@ static enum former_state state_of(const struct partition *, const struct former 
 /* The first image of a process, or one that comes after a pause, does not tell who led: it may have
  * been any replica.
  *
- * Who allows unclean elections would rather lose what is on its way than wait for it.  Elsewhere
- * one is unclean because the last leader came back without a proof that it has everything: most
- * often it has, and what is behind a gap is only early.
+ * An operator who accepts a loss would rather lose the batches in flight than wait for them.  Other
+ * elections are unclean because the last leader came back without proof that it has everything.
+ * Most often it has, and a batch behind a gap is only early.
  *
  * Images do not tell whether a leader lost its power.  Who has asked to outlive that assumes it. */
 void succession_note(struct partition *p, const struct image_partition *next)
@@ -28,7 +28,8 @@ void succession_note(struct partition *p, const struct image_partition *next)
 			note(p, next->replicas.v[i]);
 	if (next->leader_epoch > 0 && p->conf.flush_ack == TOPIC_ACK_SYNCED)
 		handover_doubt(&p->handover, env_mono_ms(p->shard->env));
-	if (next->is_recovering && p->conf.unclean_election)
+	if (next->is_recovering &&
+	    (p->conf.unclean_election || next->loss_epoch == next->leader_epoch))
 		handover_give_up(&p->handover, env_mono_ms(p->shard->env));
 	if (next->is_recovering)
 		p->lost_epoch = next->leader_epoch;

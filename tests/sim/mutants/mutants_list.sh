@@ -85,7 +85,7 @@ mutant unclean_leaders_keep_producers_waiting broker/shard/replication/successio
 	's/handover_give_up\(.*?\);//'
 by scene/a_last_leader_that_is_back_waits_for_what_is_early
 mutant the_last_leader_is_back_and_waits_for_nothing broker/shard/replication/succession.c \
-	's/ && p->conf\.unclean_election//'
+	's/\(p->conf\.unclean_election \|\|/(true ||/'
 by scene/a_leader_of_before_that_follows_has_nothing
 mutant who_follows_may_hold_something_still broker/shard/replication/succession.c \
 	's/peer && peer->began_ms != TIME_NEVER/false/'
