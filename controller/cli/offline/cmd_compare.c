@@ -281,10 +281,14 @@ static void compare_partition(struct local *l, const struct image_partition *par
 			      const struct image_ids *brokers, struct comparison *c)
 {
 	const char *dirs[COMPARE_REPLICAS_MAX];
+	int n = 0;
 
-	for (int32_t i = 0; i < brokers->n; i++)
-		dirs[i] = local_partition_dir(l, brokers->v[i], c->name);
-	compare_dirs(l->cli, c, dirs, brokers->n, part->leader_epoch);
+	for (int32_t i = 0; i < brokers->n; i++) {
+		dirs[n] = local_partition_dir(l, brokers->v[i], c->name);
+		/* The move may have ended since the metadata was read. */
+		n += !image_ids_has(&part->removing, brokers->v[i]) || access(dirs[n], F_OK) == 0;
+	}
+	compare_dirs(l->cli, c, dirs, n, part->leader_epoch);
 }
 
 /* Running brokers buffer appends, and trim or move files.  A real difference is still there when
@@ -310,6 +314,10 @@ static bool verify_one(struct out *o, struct local *l, const struct partition_of
 		compare_partition(l, part, &brokers, &c);
 	}
 	print_comparison(o, &c);
+	for (int32_t i = 0; !is_equal(&c) && i < brokers.n; i++)
+		if (!image_ids_has(&part->isr, brokers.v[i]))
+			fprintf(stderr, "note: broker %d is out of sync in %s\n", brokers.v[i],
+				name);
 	for (int32_t i = 0; i < copying.n; i++)
 		fprintf(stderr,
 			"note: %s is still being copied to broker %d, which was not compared\n",
