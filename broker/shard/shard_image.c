@@ -233,8 +233,9 @@ static void remove_moved(struct shard *s, unsigned evidence)
 	}
 }
 
-/* Topics that were deleted while this broker was down.  Only in service: metadata of before that
- * may not know all topics yet. */
+/* Topics that were deleted while this broker was down.  Only in service: earlier metadata may not
+ * know all topics yet.  If other brokers have a partition of that name, only the directory's topic
+ * id tells whether it is a stray; remove_moved has taken care of it otherwise. */
 static void put_strays_aside(struct shard *s)
 {
 	s->has_no_strays = true;
@@ -242,8 +243,12 @@ static void put_strays_aside(struct shard *s)
 		struct dirs_row *row = slot->value;
 		struct named n;
 
-		if (look_up(s, row, &n) && !is_of_now(s, row, &n))
+		if (!look_up(s, row, &n))
+			continue;
+		if (!is_of_now(s, row, &n))
 			removal_put_aside(s, row, (struct uuid){ 0 });
+		else if (!n.is_ours)
+			removal_put_aside(s, row, n.topic->id);
 	}
 }
 

@@ -10,6 +10,7 @@ from lib.wire import reassign, reassignments
 from reassign import BAD_ASSIGNMENT, not_hosted, replicas
 from restored_broker import CHECKPOINT_OFTEN, back_up, restore, stop, wait_checkpointed, write
 from share_leader import elect_unclean
+from shortened_logs import undelete
 
 
 def list_trash(c):
@@ -82,6 +83,65 @@ def a_former_leader_that_was_moved_away_while_paused_keeps_its_records_in_the_tr
         c.resume(1)
         not_hosted(c, 1, "t")
         expect_eq(restore_truncated(c, 1), [(b"a", b"shared"), (b"b", b"only")], "the restored records")
+
+
+@test
+def an_undelete_does_not_make_a_former_leader_forget_the_unclean_election():
+    with Cluster() as c:
+        write_past_broker_2(c)
+        c.kill(1)
+        elect_broker_2(c)
+        move(c, [2, 3])
+        wait_moved(c)
+        c.weir("topics", "delete", "t", "--yes")
+        undelete(c)
+        c.restart(1)
+        not_hosted(c, 1, "t")
+        expect_eq(restore_truncated(c, 1), [(b"a", b"shared"), (b"b", b"only")], "the restored records")
+
+
+@test
+def a_deleted_topic_whose_name_is_now_on_other_brokers_is_listed_as_a_stray():
+    with Cluster(2) as c:
+        c.create("t", [[1]])
+        write(c, b"old")
+        c.kill(1)
+        c.weir("topics", "delete", "t", "--yes")
+        c.create("t", [[2]])
+        c.restart(1)
+        entry, = wait_for(lambda: list_trash(c), 30, "an entry of the trash")
+        expect_eq(entry["reason"], "stray", "the reason")
+        c.weir("trash", "restore", entry["id"], "--as", "saved", "--accept-loss")
+        expect_eq(values(c, "saved"), [b"old"], "the restored records")
+
+
+@test
+def an_unclean_election_during_a_move_does_not_choose_the_empty_replica():
+    with Cluster() as c:
+        write_past_broker_2(c)
+        c.kill(1)
+        c.restart(2)
+        move(c, [3, 2])
+        c.weir("configs", "set", "topics/t", "unclean.leader.election.enable=true")
+        expect_eq(c.wait_leader("t", other_than=1, seconds=60), 2, "the leader")
+        expect_eq(values(c, "t"), [b"shared"], "the records")
+
+
+@test
+def an_operators_unclean_election_chooses_the_longest_log():
+    for flags in ((), ("-o", "json")):
+        with Cluster() as c:
+            c.create("t", [[1, 2, 3]], min_insync_replicas=1)
+            for broker, isr in ((2, [1, 3]), (3, [1])):
+                write(c, b"before %d" % broker)
+                c.kill(broker)
+                c.wait_isr("t", isr)
+            c.kill(1)
+            c.restart(2)
+            c.restart(3)
+            wait_for(lambda c=c: [b["state"] for b in c.json("brokers", "list")["items"]][1:] == ["up"] * 2, 30, "both candidates")
+            c.weir("leaders", "elect", "t-0", "--unclean", "--allow-data-loss", *flags)
+            expect_eq(values(c, "t"), [b"before 2", b"before 3"], f"the records, with {flags}")
 
 
 @test

@@ -8,7 +8,7 @@ static const struct discard_row {
 } rows[DISCARD_REASONS] = {
 	[DISCARD_TOPIC_DELETED] = { "topic deleted", 0, EVIDENCE_REMOVAL_RECORD },
 	[DISCARD_REPLICA_MOVED] = { "replica moved away", EVIDENCE_REMOVAL_RECORD, 0 },
-	[DISCARD_MOVED_UNCOMPARED] = { "replica moved away after an unclean election", 0,
+	[DISCARD_MOVED_UNCOMPARED] = { "replica moved away after a possible loss", 0,
 				       EVIDENCE_REMOVAL_RECORD },
 	[DISCARD_SECOND_COPY] = { "outdated second copy", 0, EVIDENCE_COMMITTED_COPY },
 	[DISCARD_DIVERGED] = { "diverged from the leader", EVIDENCE_UNCOMMITTED,

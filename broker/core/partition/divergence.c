@@ -15,9 +15,10 @@ static bool was_written_before(const struct divergence_facts *f, int64_t offset,
 	return epoch > 0 && epoch_cache_at(f->epochs, offset) < epoch;
 }
 
+/* Only the cuts survive the deletion and restore of a topic. */
 int32_t divergence_find_doubtful_epoch(const struct image_partition *m)
 {
-	return i32_max(m->loss_epoch, m->unverified_epoch);
+	return i32_max(i32_max(m->loss_epoch, m->unverified_epoch), log_cuts_get_epoch(&m->cuts));
 }
 
 /* After an accepted loss the checkpoint may be that of records which were truncated since. */
@@ -44,7 +45,7 @@ unsigned divergence_evidence(const struct divergence_facts *f, int64_t offset)
 	if (from >= f->replica->log_end)
 		return EVIDENCE_UNCOMMITTED;
 	if (from >= committed)
-		return was_written_before(f, from, divergence_find_doubtful_epoch(m))
+		return was_written_before(f, from, i32_max(m->loss_epoch, m->unverified_epoch))
 			       ? EVIDENCE_UNCLEAN_ELECTION
 			       : EVIDENCE_UNCOMMITTED;
 	return was_written_before(f, committed - 1, given_up_in) && !is_eligible(f)
