@@ -228,11 +228,8 @@ static void resolve_throttles(struct partition *p, const struct image_topic *t)
 	struct str follower = image_topic_config(t, STR("follower.replication.throttled.replicas"));
 	const struct image_partition *ip = image_partition(t, p->number);
 	int32_t self = p->shard->broker->conf->node_id;
-	uint32_t adding = 0;
+	uint32_t adding = image_mask_adding(ip);
 
-	for (int32_t i = 0; i < ip->replicas.n; i++)
-		if (image_ids_has(&ip->adding, ip->replicas.v[i]))
-			adding |= 1u << i;
 	p->slow = find_throttled(p, &ip->replicas, image_topic_lasting_config(t, name));
 	if (adding)
 		p->slow |= adding & find_throttled(p, &ip->replicas, image_topic_config(t, name));

@@ -271,6 +271,16 @@ struct image_ids image_ids_without(const struct image_ids *ids, const struct ima
 	return left;
 }
 
+uint32_t image_mask_adding(const struct image_partition *p)
+{
+	uint32_t mask = 0;
+
+	for (int32_t i = 0; i < p->replicas.n; i++)
+		if (image_ids_has(&p->adding, p->replicas.v[i]))
+			mask |= 1u << i;
+	return mask;
+}
+
 struct image_ids image_targets(const struct image_partition *p)
 {
 	return image_ids_without(&p->replicas, &p->removing);

@@ -209,10 +209,7 @@ static void offer_partitions(const struct words *w, const struct view *v)
 
 	view_walk_init(&walk, v, NULL, 0);
 	while (view_walk_partition(&walk))
-		offer(w,
-		      arena_printf(&w->cli->mem, "%.*s-%d", (int)walk.topic->name.n,
-				   walk.topic->name.at, walk.number)
-			      .at,
+		offer(w, cli_name_partition(w->cli, walk.topic->name, walk.number),
 		      arena_printf(&w->cli->mem, "leader %d", walk.partition->leader).at);
 }
 

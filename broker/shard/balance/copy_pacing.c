@@ -104,11 +104,8 @@ int64_t copy_pacing_get_limit(const struct copy_pacing *c)
 
 void copy_pacing_adopt(struct partition *p, const struct image_partition *ip)
 {
-	uint32_t paced = 0;
+	uint32_t paced = ip->move_goal ? image_mask_adding(ip) : 0;
 
-	for (int32_t i = 0; ip->move_goal && i < ip->replicas.n; i++)
-		if (image_ids_has(&ip->adding, ip->replicas.v[i]))
-			paced |= 1u << i;
 	if (paced != p->paced)
 		p->replica_backlog = (struct copy_backlog){ 0 };
 	p->paced = paced;

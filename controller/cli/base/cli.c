@@ -106,6 +106,11 @@ void *cli_grow_array(struct cli *cli, void *array, int n, size_t element_bytes)
 	return n > 0 ? memcpy(larger, array, element_bytes * (size_t)n) : larger;
 }
 
+const char *cli_name_partition(struct cli *cli, struct str topic, int32_t number)
+{
+	return arena_printf(&cli->mem, "%.*s-%d", (int)topic.n, topic.at, number).at;
+}
+
 const char *cli_z(struct cli *cli, struct str s)
 {
 	return arena_printf(&cli->mem, "%.*s", (int)s.n, s.at ? s.at : "").at;

@@ -161,6 +161,7 @@ must_check bool cli_partition_arg(struct cli *, const char *text, struct topic_p
 /* "12" or "1,2,3", at most cap. */
 must_check bool cli_ids_arg(struct cli *, const char *text, int32_t *out, int cap, int *n);
 const char *cli_z(struct cli *, struct str); /* NUL terminated copy in cli->mem */
+const char *cli_name_partition(struct cli *, struct str topic, int32_t number); /* "orders-2" */
 /* Returns the array with space for one more element.  It must have grown by this function alone. */
 void *cli_grow_array(struct cli *, void *array, int n, size_t element_bytes);
 int64_t cli_now_ms(void); /* monotonic */

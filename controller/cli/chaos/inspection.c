@@ -68,9 +68,7 @@ static enum history_outcome compare_files(struct local *local, const struct imag
 {
 	const struct remote_log *remote = remote_log_find(image, p->topic->id, p->number);
 	const struct image_ids *replicas = &image_partition(p->topic, p->number)->replicas;
-	const char *name = arena_printf(&local->cli->mem, "%.*s-%d", (int)p->topic->name.n,
-					p->topic->name.at, p->number)
-				   .at;
+	const char *name = cli_name_partition(local->cli, p->topic->name, p->number);
 	const char *dirs[COMPARE_REPLICAS_MAX];
 	struct compare_order order = { dirs, replicas->n, p->at.hw,
 				       image_partition(p->topic, p->number)->leader_epoch };

@@ -132,9 +132,7 @@ static void ask_all(struct cli *cli, const struct view *v, bool begin, struct re
 
 static const char *name_of(struct cli *cli, const struct replica *r)
 {
-	return arena_printf(&cli->mem, "%.*s-%d", (int)r->topic->name.n, r->topic->name.at,
-			    r->is.partition_index)
-		.at;
+	return cli_name_partition(cli, r->topic->name, r->is.partition_index);
 }
 
 static const char *state_of(struct cli *cli, const struct replica *r)

@@ -90,8 +90,7 @@ static bool find(struct cli *cli, const struct view_walk *w, bool any, const cha
 static void finding_row(struct out *o, const struct view_walk *w, const char *what,
 			const char *json)
 {
-	out_str(o, arena_printf(&o->cli->mem, "%.*s-%d", (int)w->topic->name.n, w->topic->name.at,
-				w->number));
+	out_z(o, cli_name_partition(o->cli, w->topic->name, w->number));
 	o->color = w->partition->leader < 0 ? OUT_RED : OUT_PLAIN;
 	out_i64(o, w->partition->leader);
 	out_ids(o, w->partition->replicas.v, w->partition->replicas.n);

@@ -329,7 +329,7 @@ static const struct out_column columns[] = {
 
 static const char *name_of(struct cli *cli, const struct plan_item *p)
 {
-	return arena_printf(&cli->mem, "%.*s-%d", (int)p->topic.n, p->topic.at, p->partition).at;
+	return cli_name_partition(cli, p->topic, p->partition);
 }
 
 static void item_row(struct out *o, const struct plan_item *p, const char *result, int code)
@@ -534,9 +534,7 @@ static void status_row(struct out *o, const struct view_walk *w, const struct re
 	for (int32_t i = 0; i < p->adding.n; i++)
 		if (image_ids_has(&p->isr, p->adding.v[i]))
 			in_sync.v[in_sync.n++] = p->adding.v[i];
-	out_z(o, arena_printf(&o->cli->mem, "%.*s-%d", (int)w->topic->name.n, w->topic->name.at,
-			      w->number)
-			 .at);
+	out_z(o, cli_name_partition(o->cli, w->topic->name, w->number));
 	out_ids(o, p->replicas.v, p->replicas.n);
 	out_ids(o, p->adding.v, p->adding.n);
 	out_ids(o, p->removing.v, p->removing.n);

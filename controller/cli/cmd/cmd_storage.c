@@ -263,9 +263,7 @@ static void print_partitions(struct usage *u)
 	for (int32_t i = 0; i < u->n; i++) {
 		const struct use *x = &u->v[i];
 
-		out_z(&o, arena_printf(&u->cli->mem, "%.*s-%d", (int)x->topic.n, x->topic.at,
-				       x->partition)
-				  .at);
+		out_z(&o, cli_name_partition(u->cli, x->topic, x->partition));
 		use_cells(&o, u, x);
 	}
 	out_end(&o);

@@ -221,9 +221,7 @@ static void print_hot(struct top *t)
 	for (int i = 0; i < t->n_hot; i++) {
 		const struct partition_offsets *p = t->hot[i].is;
 
-		out_z(&o, arena_printf(&t->cli->mem, "%.*s-%d", (int)p->topic->name.n,
-				       p->topic->name.at, p->number)
-				  .at);
+		out_z(&o, cli_name_partition(t->cli, p->topic->name, p->number));
 		out_i64(&o, image_partition(p->topic, p->number)->leader);
 		out_i64(&o, t->hot[i].per_s);
 		out_i64(&o, end_of(p));

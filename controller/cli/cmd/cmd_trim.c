@@ -205,9 +205,7 @@ static void cut_row(struct out *o, const struct trim *t, const struct cut *c, co
 {
 	int64_t to = c->code && !is_unconfirmed(c) ? c->from : c->to;
 
-	out_z(o, arena_printf(&o->cli->mem, "%.*s-%d", (int)t->topic->name.n, t->topic->name.at,
-			      c->partition)
-			 .at);
+	out_z(o, cli_name_partition(o->cli, t->topic->name, c->partition));
 	out_i64(o, c->from);
 	out_i64(o, to);
 	out_i64(o, to - c->from);

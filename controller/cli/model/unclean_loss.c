@@ -205,11 +205,6 @@ static void agree(const struct candidates *all, Weir__AgreedLoss *to)
 		}
 }
 
-static const char *format_name(struct cli *cli, const struct image_topic *t, int32_t partition)
-{
-	return arena_printf(&cli->mem, "%.*s-%d", (int)t->name.n, t->name.at, partition).at;
-}
-
 void unclean_loss_measure(struct cli *cli, const struct view *v, Weir__ElectLeaders *needed)
 {
 	for (size_t i = 0; i < needed->n_partitions; i++) {
@@ -217,7 +212,8 @@ void unclean_loss_measure(struct cli *cli, const struct view *v, Weir__ElectLead
 		const struct image_topic *t = image_topic_named(v->image, str_of(p->topic));
 		struct candidates all;
 
-		ask_candidates(cli, v, t, p->partition, format_name(cli, t, p->partition), &all);
+		ask_candidates(cli, v, t, p->partition,
+			       cli_name_partition(cli, t->name, p->partition), &all);
 		agree(&all, p->agreed);
 	}
 }
@@ -225,7 +221,7 @@ void unclean_loss_measure(struct cli *cli, const struct view *v, Weir__ElectLead
 static void partition_rows(struct out *o, const struct view *v, const struct image_topic *t,
 			   int32_t partition, Weir__AgreedLoss *agreed)
 {
-	const char *name = format_name(o->cli, t, partition);
+	const char *name = cli_name_partition(o->cli, t->name, partition);
 	struct candidates all;
 
 	ask_candidates(o->cli, v, t, partition, name, &all);

@@ -253,11 +253,6 @@ static bool is_meant(const struct cli *cli, struct str topic, const char *partit
 	return cli->n_args == 0;
 }
 
-static const char *format_name(struct cli *cli, const struct image_topic *t, int32_t partition)
-{
-	return arena_printf(&cli->mem, "%.*s-%d", (int)t->name.n, t->name.at, partition).at;
-}
-
 static int check_names(struct cli *cli, const struct image *image)
 {
 	for (int i = 0; i < cli->n_args; i++) {
@@ -268,7 +263,7 @@ static int check_names(struct cli *cli, const struct image *image)
 		if (image_topic_named(image, str_of(cli->args[i])) ||
 		    (logdir_parse(str_of(cli->args[i]), &topic, &number) &&
 		     (t = image_topic_named(image, topic)) && image_partition(t, number) &&
-		     strcmp(format_name(cli, t, number), cli->args[i]) == 0))
+		     strcmp(cli_name_partition(cli, t->name, number), cli->args[i]) == 0))
 			continue;
 		return cli_fail(cli, CLI_MISSING,
 				"no such topic or partition: %s; see: weir partitions list",
@@ -336,7 +331,7 @@ static int verify_all(struct cli *cli, struct local *l, const struct view *v, st
 	written_ms = cli_now_ms() + BUFFER_WAIT_MS;
 	for (int i = 0; i < at.n; i++) {
 		const struct image_topic *t = at.v[i].topic;
-		const char *name = format_name(cli, t, at.v[i].number);
+		const char *name = cli_name_partition(cli, t->name, at.v[i].number);
 
 		if (!is_meant(cli, t->name, name))
 			continue;
