@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #define BUFFER_WAIT_MS 1000 /* well above the 250 ms for which a broker buffers journaled appends */
+#define CONFIRMATIONS_MAX 3
 
 static const struct out_column columns[] = {
 	{ "PARTITION", "partition", OUT_LEFT },
@@ -75,8 +76,8 @@ static void print_comparison(struct out *o, const struct comparison *c)
 	const struct compare_result *r = &c->result;
 	const char *verdict = c->err        ? "unreadable"
 			      : !r->same    ? "DIFFERENT"
-			      : c->n_absent ? "missing"
-					    : "equal";
+			      : is_equal(c) ? "equal"
+					    : "missing";
 
 	out_z(o, c->name);
 	out_i64(o, c->n_present);
@@ -85,7 +86,7 @@ static void print_comparison(struct out *o, const struct comparison *c)
 	out_i64(o, c->bound);
 	out_i64(o, r->batches);
 	out_i64(o, r->bytes);
-	o->color = c->err || !r->same || c->n_absent ? OUT_RED : OUT_GREEN;
+	o->color = is_equal(c) ? OUT_GREEN : OUT_RED;
 	out_z(o, verdict);
 	for (int i = 0; i < c->n_absent; i++)
 		fprintf(stderr, "%s: there is no %s\n", c->name, c->absent[i]);
@@ -272,56 +273,95 @@ static int check_names(struct cli *cli, const struct image *image)
 	return CLI_OK;
 }
 
-static void compare_partition(struct local *l, const struct image_partition *part,
-			      const struct image_ids *brokers, struct comparison *c)
-{
-	const char *dirs[COMPARE_REPLICAS_MAX];
-	int n = 0;
+struct verification {
+	struct uuid topic;
+	int32_t number;
+	struct image_partition assignment; /* at the last comparison */
+	struct comparison comparison;
+};
 
-	for (int32_t i = 0; i < brokers->n; i++) {
-		dirs[n] = local_partition_dir(l, brokers->v[i], c->name);
-		/* The move may have ended since the metadata was read. */
-		n += !image_ids_has(&part->removing, brokers->v[i]) || access(dirs[n], F_OK) == 0;
-	}
-	compare_dirs(l->cli, c, dirs, n, part->leader_epoch);
+static void compare_partition(struct local *l, struct verification *x,
+			      const struct image_partition *part)
+{
+	struct image_ids copying = image_ids_without(&part->adding, &part->isr);
+	struct image_ids brokers = image_ids_without(&part->replicas, &copying);
+	const char *dirs[COMPARE_REPLICAS_MAX];
+
+	x->assignment = *part;
+	if (x->comparison.bound < 0)
+		return;
+	for (int32_t i = 0; i < brokers.n; i++)
+		dirs[i] = local_partition_dir(l, brokers.v[i], x->comparison.name);
+	compare_dirs(l->cli, &x->comparison, dirs, brokers.n, part->leader_epoch);
+}
+
+static bool has_difference(const struct verification *x)
+{
+	return x->comparison.bound >= 0 && !is_equal(&x->comparison);
 }
 
 /* Running brokers buffer appends, and trim or move files.  A real difference is still there when
- * the buffers have been written, at `written_ms`. */
-static bool verify_one(struct out *o, struct local *l, const struct partition_offsets *p,
-		       const char *name, int64_t written_ms)
+ * the buffers have been written, at `written_ms`, and the assignment has not changed meanwhile. */
+static void confirm_differences(struct local *l, struct verification *all, int n,
+				int64_t written_ms)
 {
-	const struct image_partition *part = image_partition(p->topic, p->number);
-	struct image_ids copying = image_ids_without(&part->adding, &part->isr);
-	struct image_ids brokers = image_ids_without(&part->replicas, &copying);
-	struct comparison c = { .name = name, .bound = p->at.hw };
+	for (int round = 0; round < CONFIRMATIONS_MAX; round++) {
+		bool is_any = false;
+		struct view v;
 
-	if (p->at.hw < 0) {
+		for (int i = 0; i < n; i++)
+			is_any |= has_difference(&all[i]);
+		if (!is_any)
+			return;
+		cli_sleep_ms(i64_max(0, written_ms - cli_now_ms()));
+		if (view_load(l->cli, &v))
+			return;
+		for (struct verification *x = all; x < all + n; x++) {
+			const struct image_topic *t = image_topic_by_id(v.image, x->topic);
+			const struct image_partition *now =
+				t ? image_partition(t, x->number) : NULL;
+
+			if (now && has_difference(x) &&
+			    (round == 0 || now->partition_epoch != x->assignment.partition_epoch))
+				compare_partition(l, x, now);
+		}
+		view_fini(&v);
+	}
+}
+
+/* False: the partition differs, or could not be compared. */
+static bool print_verification(struct out *o, const struct verification *x)
+{
+	const struct image_partition *part = &x->assignment;
+	const char *name = x->comparison.name;
+
+	if (x->comparison.bound < 0) {
 		fprintf(stderr,
 			part->leader < 0 ? "%s: it has no leader, see: weir cluster health\n"
 					 : "%s: its leader did not return the high watermark\n",
 			name);
 		return false;
 	}
-	compare_partition(l, part, &brokers, &c);
-	if (!is_equal(&c)) {
-		cli_sleep_ms(i64_max(0, written_ms - cli_now_ms()));
-		compare_partition(l, part, &brokers, &c);
+	print_comparison(o, &x->comparison);
+	for (int32_t i = 0; i < part->replicas.n; i++) {
+		int32_t broker = part->replicas.v[i];
+
+		if (image_ids_has(&part->isr, broker))
+			continue;
+		if (image_ids_has(&part->adding, broker))
+			fprintf(stderr,
+				"note: %s is still being copied to broker %d, which was not "
+				"compared\n",
+				name, broker);
+		else if (has_difference(x))
+			fprintf(stderr, "note: broker %d is out of sync in %s\n", broker, name);
 	}
-	print_comparison(o, &c);
-	for (int32_t i = 0; !is_equal(&c) && i < brokers.n; i++)
-		if (!image_ids_has(&part->isr, brokers.v[i]))
-			fprintf(stderr, "note: broker %d is out of sync in %s\n", brokers.v[i],
-				name);
-	for (int32_t i = 0; i < copying.n; i++)
-		fprintf(stderr,
-			"note: %s is still being copied to broker %d, which was not compared\n",
-			name, copying.v[i]);
-	return is_equal(&c);
+	return !has_difference(x);
 }
 
 static int verify_all(struct cli *cli, struct local *l, const struct view *v, struct out *o)
 {
+	struct verification *all;
 	struct offsets at;
 	int code = CLI_OK, n = 0;
 	bool is_tiered = false;
@@ -329,17 +369,23 @@ static int verify_all(struct cli *cli, struct local *l, const struct view *v, st
 
 	offsets_load(cli, v, NULL, 0, &at);
 	written_ms = cli_now_ms() + BUFFER_WAIT_MS;
-	for (int i = 0; i < at.n; i++) {
-		const struct image_topic *t = at.v[i].topic;
-		const char *name = cli_name_partition(cli, t->name, at.v[i].number);
+	all = mem_alloc(((size_t)at.n + 1) * sizeof(*all));
+	for (const struct partition_offsets *p = at.v; p < at.v + at.n; p++) {
+		const char *name = cli_name_partition(cli, p->topic->name, p->number);
 
-		if (!is_meant(cli, t->name, name))
+		if (!is_meant(cli, p->topic->name, name))
 			continue;
-		n++;
-		is_tiered |= remote_log_find(v->image, t->id, at.v[i].number) != NULL;
-		if (!verify_one(o, l, &at.v[i], name, written_ms))
-			code = CLI_FAILED;
+		is_tiered |= remote_log_find(v->image, p->topic->id, p->number) != NULL;
+		all[n] = (struct verification){ .topic = p->topic->id,
+						.number = p->number,
+						.comparison = { .name = name, .bound = p->at.hw } };
+		compare_partition(l, &all[n++], image_partition(p->topic, p->number));
 	}
+	confirm_differences(l, all, n, written_ms);
+	for (int i = 0; i < n; i++)
+		if (!print_verification(o, &all[i]))
+			code = CLI_FAILED;
+	mem_free(all);
 	if (is_tiered)
 		fputs("note: records in the object store are not compared; see weir tier verify\n",
 		      stderr);
