@@ -344,7 +344,7 @@ def a_segment_that_a_table_lacks_is_found_and_fetched_again():
 
 
 @test
-def a_round_that_a_restart_ended_is_not_called_done():
+def a_round_that_a_restart_ended_is_started_again():
     with Cluster(brokers=1, conf={"log.cleaner.io.max.bytes.per.second": 1000}) as c:
         c.create("t", rf=1, cleanup_policy="compact")
         write(c, "t", {}, 5000, 10, random.Random(7))
@@ -357,10 +357,9 @@ def a_round_that_a_restart_ended_is_not_called_done():
                 c.wait_leader("t")
             finally:
                 os.kill(asked.pid, signal.SIGCONT)
+            c.weir("configs", "set", "brokers/1", "log.cleaner.io.max.bytes.per.second=-1")
             said = asked.communicate(timeout=60 * PATIENCE)[0]
-        expect(asked.returncode != 0 and " compacted " not in said, said)
-        c.weir("configs", "set", "brokers/1", "log.cleaner.io.max.bytes.per.second=-1")
-        expect(" compacted " in c.weir("topics", "compact", "t").stdout, "-1 is no limit")
+        expect(asked.returncode == 0 and " compacted " in said and " 4990 " in said, said)
 
 
 @test

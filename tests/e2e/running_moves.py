@@ -2,17 +2,21 @@
 """running_moves.py - throttles hold up no writes, and commands tell a running move from a fault."""
 import json
 import os
+import signal
+import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib.history import Load
-from lib.wire import reassignments, set_config
+from lib.wire import reassign, reassignments, set_config
 from metrics import metrics
 from reassign import BROKER, TOPIC
 
+CLEANER_RATE = "log.cleaner.io.max.bytes.per.second"
 LAG_FOR_EVER = {"replica.lag.time.max.ms": 3600000}
 
 
@@ -20,6 +24,11 @@ def fill(c, topic):
     p = producer(c)
     for _ in range(20):
         send_ok(p, topic, os.urandom(50000))
+
+
+def move(c, targets):
+    expect_eq(reassign(c, "t", {0: targets}), {}, "refusals")
+    wait_for(lambda: not reassignments(c), 60, "the end of the move")
 
 
 def start_endless_move(c):
@@ -142,6 +151,85 @@ def buffered_appends_are_no_difference_between_replicas():
                 load.progress(100)
                 done = verify(c, "t")
                 expect_eq(done.returncode, 0, f"verify under load: {done.stderr}")
+
+
+@test
+def verify_reports_the_missing_files_of_a_replica_that_a_move_removes():
+    with Cluster() as c:
+        start_endless_move(c)
+        expect_eq(reassign(c, "t", {0: [1, 3]}), {}, "refusals")
+        c.kill(2)
+        c.wait_isr("t", [1])
+        path = c.log_dir(2, "t")
+        os.rename(path, path + ".away")
+        done = verify(c, "t")
+        os.rename(path + ".away", path)
+        expect(done.returncode == 1 and "missing" in done.stdout and "broker 2 is out of sync" in done.stderr, f"{done}")
+
+
+@test
+def replicas_that_all_end_below_the_high_watermark_are_not_called_equal():
+    with Cluster(2) as c:
+        c.create("t", [[1, 2]])
+        send_ok(producer(c), "t", b"a")
+        dirs = [os.path.dirname(c.log_dir(broker, "t")) for broker in (1, 2)]
+        c.weir("local", "down")
+        for below, verdict, code in (("1", "equal", 0), ("2", "missing", 1)):
+            done = subprocess.run([c.program, "log", "compare", *dirs, "--partition", "t-0", "--below", below, "-o", "json"],
+                                  capture_output=True, text=True, timeout=60, check=False)
+            expect_eq((json.loads(done.stdout)["items"][0]["verdict"], done.returncode), (verdict, code), f"below {below}")
+
+
+@test
+def moves_that_end_during_a_verification_are_no_difference():
+    with Cluster() as c, ThreadPoolExecutor(1) as pool:
+        c.create("t", [[1, 2]])
+        fill(c, "t")
+        moves = pool.submit(lambda: [move(c, [1, 3 - i % 2]) for i in range(12)])
+        while not moves.done():
+            done = verify(c, "t")
+            expect_eq(done.returncode, 0, f"verify: {done}")
+        moves.result()
+
+
+def write_one_key(c):
+    c.create("t", [[1, 2]], cleanup_policy="compact", min_insync_replicas=1)
+    p = producer(c)
+    for value in [b"outdated" * 1000] * 50 + [b"latest"]:
+        send_ok(p, "t", value, key=b"k")
+
+
+@test
+def compact_follows_a_replica_to_its_new_broker():
+    with Cluster(conf={CLEANER_RATE: 100}) as c:
+        write_one_key(c)
+        command = [c.program, "topics", "compact", "t", "-b", c.bootstrap, "-o", "json", "--timeout", "5m"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as running:
+            try:
+                wait_for(lambda: c.weir("topics", "compaction", "t").stdout.count("at work") == 2, 30, "the start")
+                running.send_signal(signal.SIGSTOP)
+                move(c, [1, 3])
+                c.weir("configs", "set", "brokers/", f"{CLEANER_RATE}=-1")
+            finally:
+                running.send_signal(signal.SIGCONT)
+            rows = json.loads(running.communicate(timeout=60 * PATIENCE)[0])["items"]
+        expect_eq(sorted((r["broker"], r["result"]) for r in rows), [(1, "compacted"), (3, "compacted")], "the results")
+        expect_eq(running.returncode, 0, "the exit code")
+        expect(b"outdated" not in c.log_bytes(3, "t"), "the new replica has outdated values")
+
+
+@test
+def a_replica_that_is_being_copied_is_not_called_compacted():
+    with Cluster() as c:
+        write_one_key(c)
+        set_config(c, BROKER, "", **{"follower.replication.throttled.rate": 1})
+        set_config(c, TOPIC, "t", **{"follower.replication.throttled.replicas": "*"})
+        p = producer(c)
+        for i in range(40):
+            send_ok(p, "t", os.urandom(50000), key=b"%d" % i)
+        expect_eq(reassign(c, "t", {0: [1, 2, 3]}), {}, "refusals")
+        rows = c.json("topics", "compact", "t")["items"]
+        expect_eq(sorted((r["broker"], r["result"]) for r in rows), [(1, "compacted"), (2, "compacted"), (3, "in part")], "the results")
 
 
 if __name__ == "__main__":

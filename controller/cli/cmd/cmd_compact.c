@@ -2,6 +2,7 @@
  * weir topics compact compacts them now and shows the progress.
  *
  * Every broker compacts its own replicas, so every broker is asked for them. */
+#include "common/base/map.h"
 #include "common/base/text.h"
 #include "common/meta/config/topic_conf.h"
 #include "common/wire/kerr.h"
@@ -20,6 +21,7 @@
 
 #define ASK_MS 10000
 #define LOOK_EVERY_MS 100
+#define STARTS_MAX 10 /* of one replica, in one command */
 
 enum { AT_REST, WAITING, AT_WORK }; /* weir_compaction.msg */
 
@@ -28,6 +30,7 @@ struct replica {
 	int32_t broker;
 	struct weir_compaction_response_partition is;
 	int64_t share; /* of dirty bytes, in 10000 */
+	bool is_unstarted; /* by this command: its figures may be those of an earlier one */
 };
 struct replicas {
 	struct replica *v;
@@ -35,9 +38,14 @@ struct replicas {
 	struct cluster_parts parts;
 };
 
-/* The partitions of the chosen topics that have a replica there. */
+static struct str make_key(struct cli *cli, struct str topic, int32_t partition, int32_t broker)
+{
+	return arena_printf(&cli->mem, "%.*s/%d/%d", (int)topic.n, topic.at, partition, broker);
+}
+
+/* The partitions of the chosen topics that have a replica there, less those in `started`. */
 static int32_t list_for(struct cli *cli, const struct view *v, int32_t broker,
-			struct weir_compaction_request *in)
+			const struct strmap *started, struct weir_compaction_request *in)
 {
 	struct view_walk w;
 	int32_t n = 0;
@@ -55,7 +63,8 @@ static int32_t list_for(struct cli *cli, const struct view *v, int32_t broker,
 		t->partitions = arena_must(&cli->mem,
 					   (size_t)w.topic->n_partitions * sizeof(*t->partitions));
 		for (int32_t p = 0; p < w.topic->n_partitions; p++)
-			if (image_ids_has(&image_partition(w.topic, p)->replicas, broker))
+			if (image_ids_has(&image_partition(w.topic, p)->replicas, broker) &&
+			    !(started && strmap_find(started, make_key(cli, t->name, p, broker))))
 				t->partitions[t->n_partitions++] = p;
 		n += t->n_partitions;
 		in->n_topics += t->n_partitions > 0;
@@ -103,7 +112,9 @@ static int dirtiest_first(const void *a, const void *b)
 	return x->broker < y->broker ? -1 : x->broker > y->broker;
 }
 
-static void ask_all(struct cli *cli, const struct view *v, bool begin, struct replicas *out)
+/* With `started`, the brokers begin to compact the replicas that are not in it. */
+static void ask_all(struct cli *cli, const struct view *v, const struct strmap *started,
+		    struct replicas *out)
 {
 	const struct image *im = v->image;
 	struct cluster_parts *parts = &out->parts;
@@ -115,8 +126,8 @@ static void ask_all(struct cli *cli, const struct view *v, bool begin, struct re
 		struct weir_compaction_response *response =
 			arena_must(&cli->mem, sizeof(*response));
 
-		in->begin = begin;
-		if (list_for(cli, v, im->brokers[i]->id, in) > 0)
+		in->begin = started != NULL;
+		if (list_for(cli, v, im->brokers[i]->id, started, in) > 0)
 			parts->v[parts->n++] = (struct cluster_part){
 				.broker = im->brokers[i]->id,
 				.call = requests_make_call(API_WEIR_COMPACTION, 0, in, response),
@@ -180,6 +191,19 @@ static int refuse_others(struct cli *cli, const struct view *v)
 	return CLI_OK;
 }
 
+static int load_view(struct cli *cli, struct view *v)
+{
+	int code = view_load(cli, v);
+
+	if (code)
+		return code;
+	configs_learn_cleanup(cli, v, cli->n_args > 0 ? cli->args[0] : NULL);
+	if ((code = view_has_topics(cli, v, cli->args, cli->n_args)) ||
+	    (cli->n_args > 0 && (code = refuse_others(cli, v))))
+		view_fini(v);
+	return code;
+}
+
 /* ---- weir topics compaction ------------------------------------------------------------------ */
 
 static void state_row(struct out *o, const struct replica *r)
@@ -221,20 +245,16 @@ int cmd_topics_compaction(struct cli *cli)
 	struct replicas all;
 	struct view v;
 	struct out o;
-	int code = view_load(cli, &v);
+	int code = load_view(cli, &v);
 
 	if (code)
 		return code;
-	configs_learn_cleanup(cli, &v, cli->n_args > 0 ? cli->args[0] : NULL);
-	if (!(code = view_has_topics(cli, &v, cli->args, cli->n_args)) &&
-	    (cli->n_args == 0 || !(code = refuse_others(cli, &v)))) {
-		ask_all(cli, &v, false, &all);
-		out_begin(&o, cli, "CompactionList", columns, ARRAY_LEN(columns));
-		for (int32_t i = 0; i < all.n; i++)
-			state_row(&o, &all.v[i]);
-		out_end(&o);
-		code = say_silent(&all);
-	}
+	ask_all(cli, &v, NULL, &all);
+	out_begin(&o, cli, "CompactionList", columns, ARRAY_LEN(columns));
+	for (int32_t i = 0; i < all.n; i++)
+		state_row(&o, &all.v[i]);
+	out_end(&o);
+	code = say_silent(&all);
 	view_fini(&v);
 	return code;
 }
@@ -265,28 +285,93 @@ static int32_t n_busy(const struct replicas *all, int64_t *done, int64_t *of)
 }
 
 /* One line on a terminal, drawn again and again. */
-static void wait_for_all(struct cli *cli, const struct view *v, struct replicas *all)
+static void wait_for_all(struct cli *cli, const struct view *v, int64_t until_ms)
 {
-	int64_t until_ms = cli_now_ms() + cli->wait_ms, done, of;
+	struct replicas all;
+	int64_t done, of;
 	bool is_shown = isatty(STDERR_FILENO) && out_is_for_people(cli);
 	int32_t n;
 
-	while ((n = n_busy(all, &done, &of)) > 0 && cli_now_ms() < until_ms) {
+	ask_all(cli, v, NULL, &all);
+	while ((n = n_busy(&all, &done, &of)) > 0 && cli_now_ms() < until_ms) {
 		if (is_shown)
 			terminal_show_status("%d replicas to go, %" PRId64 " %% of %s", n,
 					     of > 0 ? done * 100 / of : 0, text_of_bytes(cli, of));
 		cli_sleep_ms(LOOK_EVERY_MS);
-		ask_all(cli, v, false, all);
+		ask_all(cli, v, NULL, &all);
 	}
 	if (is_shown)
 		terminal_clear_status();
+}
+
+static bool is_in_sync(const struct replica *r)
+{
+	return image_ids_has(&image_partition(r->topic, r->is.partition_index)->isr, r->broker);
+}
+
+static struct str make_replica_key(struct cli *cli, const struct replica *r)
+{
+	return make_key(cli, r->topic->name, r->is.partition_index, r->broker);
+}
+
+/* A replica that is not in sync may yet fetch older records, so its start does not count. */
+static void start_remaining(struct cli *cli, const struct view *v, struct strmap *started)
+{
+	struct replicas asked;
+
+	ask_all(cli, v, started, &asked);
+	for (struct replica *r = asked.v; r < asked.v + asked.n; r++)
+		if (!r->is.error_code && is_in_sync(r))
+			strmap_put(started, make_replica_key(cli, r), r);
+}
+
+/* A restart, or a move to another log directory, makes a replica forget the request. */
+static bool mark_unstarted(struct cli *cli, struct replicas *all, struct strmap *started)
+{
+	bool is_any = false;
+
+	for (struct replica *r = all->v; r < all->v + all->n; r++) {
+		struct str key = make_replica_key(cli, r);
+
+		if (r->is.error_code || r->is.bytes_before < 0)
+			strmap_remove(started, key);
+		r->is_unstarted = is_in_sync(r) ? !strmap_find(started, key)
+						: r->is.error_code || r->is.bytes_before < 0;
+		is_any |= r->is_unstarted;
+	}
+	return is_any;
+}
+
+/* Moves add and remove replicas meanwhile, so the results are those of the last assignment.
+ * After an error there is no view. */
+static int compact_replicas(struct cli *cli, struct view *v, struct replicas *all)
+{
+	int64_t until_ms = cli_now_ms() + cli->wait_ms;
+	struct strmap started;
+	int code = load_view(cli, v);
+
+	strmap_init(&started, 0);
+	for (int round = 1; !code; round++) {
+		start_remaining(cli, v, &started);
+		wait_for_all(cli, v, until_ms);
+		view_fini(v);
+		if ((code = load_view(cli, v)))
+			break;
+		ask_all(cli, v, NULL, all);
+		if (!mark_unstarted(cli, all, &started) || round == STARTS_MAX ||
+		    cli_now_ms() >= until_ms)
+			break;
+		cli_sleep_ms(LOOK_EVERY_MS);
+	}
+	strmap_fini(&started);
+	return code;
 }
 
 static const char *result_of(const struct replica *r)
 {
 	if (is_busy(r))
 		return "goes on";
-	return r->is.open_from >= 0 ? "in part" : "compacted";
+	return r->is.open_from >= 0 || !is_in_sync(r) ? "in part" : "compacted";
 }
 
 static int print_results(struct cli *cli, const struct replicas *all)
@@ -307,7 +392,7 @@ static int print_results(struct cli *cli, const struct replicas *all)
 	for (int32_t i = 0; i < all->n; i++) {
 		const struct replica *r = &all->v[i];
 		bool is_forgotten = r->is.bytes_before < 0;
-		bool is_bad = r->is.error_code || !str_null(r->is.problem) || is_forgotten;
+		bool is_bad = r->is.error_code || !str_null(r->is.problem) || r->is_unstarted;
 
 		failed += is_bad;
 		out_z(&o, name_of(cli, r));
@@ -321,8 +406,10 @@ static int print_results(struct cli *cli, const struct replicas *all)
 			out_z(&o, kerr_name(r->is.error_code));
 		else if (!str_null(r->is.problem))
 			out_str(&o, r->is.problem);
-		else if (is_forgotten)
-			out_z(&o, "its broker has restarted: run the command again");
+		else if (r->is_unstarted)
+			out_z(&o, "it has just moved or restarted: run the command again");
+		else if (!is_in_sync(r))
+			out_z(&o, "it is not in sync, and may still fetch older records");
 		else if (r->is.open_from >= 0)
 			out_str(&o, arena_printf(&cli->mem,
 						 "a transaction is open from offset %" PRId64
@@ -369,21 +456,14 @@ int cmd_topics_compact(struct cli *cli)
 {
 	struct replicas all;
 	struct view v;
-	int code = view_load(cli, &v), silent, busy;
+	int code = compact_replicas(cli, &v, &all), silent, busy;
 
 	if (code)
 		return code;
-	configs_learn_cleanup(cli, &v, cli->n_args > 0 ? cli->args[0] : NULL);
-	if (!(code = view_has_topics(cli, &v, cli->args, cli->n_args)) &&
-	    !(code = refuse_others(cli, &v))) {
-		ask_all(cli, &v, true, &all);
-		wait_for_all(cli, &v, &all);
-		code = print_results(cli, &all);
-		say_lags(cli, &v);
-		silent = say_silent(&all);
-		busy = say_busy(cli, &all);
-		code = code ? code : silent ? silent : busy;
-	}
+	code = print_results(cli, &all);
+	say_lags(cli, &v);
+	silent = say_silent(&all);
+	busy = say_busy(cli, &all);
 	view_fini(&v);
-	return code;
+	return code ? code : silent ? silent : busy;
 }
