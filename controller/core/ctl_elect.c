@@ -194,7 +194,7 @@ static const char *explain_unelected(const struct image *im, const struct image_
 	return obstacle ? obstacle : "not in sync";
 }
 
-/* The candidates that the command has measured, by ascending loss.  The longest log has no count if
+/* The candidates that the command has measured, by ascending loss.  The newest log has no count if
  * a silent replica may have more. */
 static struct image_ids rank_candidates(const Weir__AgreedLoss *a)
 {
@@ -245,7 +245,7 @@ static struct verdict elect_one(struct ctl_result *r, const struct image_topic *
 		return (struct verdict){ KERR_ELECTION_NOT_NEEDED, "The partition has a leader." };
 	e = election_of(r, im, t, ask->partition);
 	e.kind = type == 0 ? ELECT_PREFERRED : ELECT_UNCLEAN;
-	e.longest_first = rank_candidates(ask->agreed);
+	e.best_first = rank_candidates(ask->agreed);
 	x = elect(&e);
 	if (type == 0 && x.to.leader != p->replicas.v[0])
 		return (struct verdict){ KERR_PREFERRED_LEADER_NOT_AVAILABLE,

@@ -261,10 +261,10 @@ static int32_t find_live_log(const struct election *e, const struct image_partit
 }
 
 /* A replica that a move has added may be empty. */
-static int32_t choose_longest_log(const struct election *e, const struct image_partition *to)
+static int32_t choose_best_log(const struct election *e, const struct image_partition *to)
 {
 	struct image_ids original = image_ids_without(&to->replicas, &to->adding);
-	int32_t id = find_live_log(e, to, &e->longest_first);
+	int32_t id = find_live_log(e, to, &e->best_first);
 
 	id = id >= 0 ? id : find_live_log(e, to, &original);
 	return id >= 0 ? id : find_live_log(e, to, &to->adding);
@@ -274,7 +274,7 @@ static int32_t choose_longest_log(const struct election *e, const struct image_p
  * better can come. */
 static int32_t choose_unclean(const struct election *e, const struct image_partition *to)
 {
-	int32_t longest;
+	int32_t best;
 
 	if (to->isr.n == 0 && to->elr.n == 0 && to->last_known_elr.n == 1 &&
 	    image_ids_has(&to->replicas, to->last_known_elr.v[0]) &&
@@ -282,9 +282,9 @@ static int32_t choose_unclean(const struct election *e, const struct image_parti
 		MARK(last_known_leader);
 		return to->last_known_elr.v[0];
 	}
-	if (e->kind == ELECT_UNCLEAN && (longest = choose_longest_log(e, to)) >= 0) {
+	if (e->kind == ELECT_UNCLEAN && (best = choose_best_log(e, to)) >= 0) {
 		MARK(unclean_election);
-		return longest;
+		return best;
 	}
 	/* Only replicas in missing log directories are left: one starts again without its log. */
 	for (int32_t i = 0; e->kind == ELECT_UNCLEAN && i < to->replicas.n; i++)

@@ -44,7 +44,7 @@ struct election {
 	int32_t offline, online;         /* a broker whose replica cannot be used, can again; -1 */
 	struct image_ids isr;            /* the ISR to be; may be empty */
 	const struct reassignment *reassign;     /* begun or cancelled here; NULL: as it stands */
-	struct image_ids longest_first;  /* measured candidates of ELECT_UNCLEAN */
+	struct image_ids best_first;     /* measured candidates of ELECT_UNCLEAN */
 	bool is_recovered;               /* the leader reports the end of recovery */
 	int32_t min_isr;                 /* the topic's min.insync.replicas */
 	/* For ctl_divergence.c, whose `isr` names a replica that was not in sync: */

@@ -144,6 +144,44 @@ def an_operators_unclean_election_chooses_the_longest_log():
             expect_eq(values(c, "t"), [b"before 2", b"before 3"], f"the records, with {flags}")
 
 
+def list_losses(c, *flags):
+    items = c.json("leaders", "elect", "t-0", "--unclean", *flags, check=False)["items"]
+    return {i["candidate"]: i["lost_at_least"] for i in items}
+
+
+@test
+def the_uncommitted_tail_of_a_former_leader_does_not_win_an_unclean_election():
+    patient = {"broker.session.timeout.ms": 600000, "broker.stall.max.ms": 600000}
+    with Cluster(conf={"replica.stream.enable": "false"}, controller_conf=patient) as c:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=1)
+        write(c, b"shared")
+        unsafe = producer(c, acks=1)
+        send_ok(unsafe, "t", b"connected")
+        wait_for(lambda: len(values(c, "t")) == 2, 30, "the commit")
+        c.pause(2)
+        c.pause(3)
+        for _ in range(20):    # the first may be in the response to a waiting fetch
+            send_ok(unsafe, "t", b"tail")
+        c.kill(1)
+        c.resume(2)
+        c.resume(3)
+        expect_eq(c.wait_leader("t", other_than=1), 2, "the successor")
+        write(c, b"acknowledged", b"too")
+        committed = values(c, "t")
+        c.kill(3)
+        c.wait_isr("t", [2])
+        write(c, b"only on broker 2")
+        c.kill(2)
+        c.restart(1)
+        c.restart(3)
+        wait_for(lambda: len(list_losses(c)) == 2, 30, "both candidates")
+        expect_eq(list_losses(c), {1: 2, 3: None}, "the losses")
+        expect_eq(list_losses(c, "--dir", c.dir), {1: 3, 3: 1}, "the losses, with the files of broker 2")
+        said = c.weir("leaders", "elect", "t-0", "--unclean", "--allow-data-loss").stderr
+        expect("of broker 1 are from a replaced leader" in said, said)
+        expect_eq(values(c, "t"), committed, "the records")
+
+
 @test
 def replicas_that_have_followed_since_an_unclean_election_leave_nothing_in_the_trash():
     with Cluster() as c:

@@ -181,14 +181,19 @@ static void by_time(struct query_op *op, struct partition *p, int64_t bound)
  * its log against. */
 void query_epoch_end(struct query_op *op, struct partition *p)
 {
+	bool any_replica =
+		op->in[QUERY_REPLICA] == EPOCH_INSPECTOR_ID && p && p->state == PARTITION_OPEN;
 	int32_t epoch = (int32_t)op->in[QUERY_ASKED_EPOCH];
 	struct epoch_entry end;
 	enum err e;
 
 	op->out[QUERY_OFFSET] = op->out[QUERY_EPOCH] = -1;
-	if ((op->error = ask_leader(op, p)) != KERR_NONE)
+	if ((op->error = any_replica ? KERR_NONE : ask_leader(op, p)) != KERR_NONE)
 		return;
-	if (op->in[QUERY_REPLICA] >= 0) {
+	if (any_replica) {
+		epoch = i32_min(epoch, epoch_cache_at(&p->epochs, p->replica.log_end - 1));
+		end = epoch_cache_end_of(&p->epochs, epoch, p->replica.log_end);
+	} else if (op->in[QUERY_REPLICA] >= 0) {
 		end = partition_find_epoch_end(p, epoch);
 	} else if ((e = remote_lookup_find_epoch_end(p, epoch, INT64_MAX, &end))) {
 		note_lookup_error(op, p, e);

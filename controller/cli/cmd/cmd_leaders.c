@@ -177,7 +177,8 @@ const struct cmd leaders_commands[] = {
 	  "run a preferred or unclean leader election",
 	  "--unclean elects an out-of-sync replica when no in-sync replica is left. Records that\n"
 	  "only the failed replicas have are then lost, so the command first shows what each\n"
-	  "candidate would lose, and requires --allow-data-loss.",
+	  "candidate would lose, and requires --allow-data-loss. It elects the candidate that\n"
+	  "loses least.",
 	  "weir leaders elect orders-2\nweir leaders elect --all\nweir leaders elect orders-2 "
 	  "--unclean --allow-data-loss",
 	  .json = JSON_ELECTIONS " | " JSON_REASSIGNMENTS, .complete = COMPLETE_PARTITIONS,

@@ -1,25 +1,23 @@
-/* unclean_loss.c - compares the log end offsets and newest timestamps of replicas.
+/* unclean_loss.c - compares the logs of a partition's replicas.
  *
- * Each live replica is queried as a debugging consumer, and the longest log is the reference.
- * Records that only a dead replica holds cannot be counted, except from a local cluster's files. */
+ * The newest log is the reference.  It need not be the longest: a deposed leader may have a tail
+ * that was never committed.  Records that only a dead replica holds cannot be counted, except from
+ * a local cluster's files. */
 #include "controller/cli/model/unclean_loss.h"
 #include "common/base/text.h"
 #include "common/meta/remote_log.h"
 #include "common/meta/replica_dirs.h"
-#include "controller/cli/client/dispatch.h"
 #include "controller/cli/local/local.h"
 #include "controller/cli/base/out.h"
-#include "controller/cli/offline/segments.h"
+#include "controller/cli/model/replica_log.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#define ASK_MS 2000
-
 struct candidate {
 	int32_t broker;
-	bool answers;
 	int64_t end, newest_ms; /* newest -1: no record, or not known */
+	int64_t valid_end;      /* from there on it differs from the newest log */
 };
 
 struct candidates {
@@ -37,62 +35,66 @@ static bool is_eligible(const struct image_partition *p, int32_t broker)
 	return image_ids_has(&p->isr, broker) || image_ids_has(&p->elr, broker);
 }
 
-/* A dead replica of a local cluster can be read where it lies.  False: there are no files of it, or
- * they cannot be read to their end. */
-static bool read_files(struct cli *cli, const struct view *v, int32_t broker, const char *partition,
-		       struct candidates *to)
+static bool read_local_files(struct cli *cli, const struct view *v, struct replica_log *log)
 {
-	struct partition_reader r;
-	int64_t end = 0, newest_ms = -1;
+	const char *name = cli_name_partition(cli, log->partition.topic, log->partition.partition);
 	struct local l;
-	enum err e;
 
 	local_init(&l, cli);
-	if (cli_flag(cli, "saved") || !local_holds(&l, broker, v->controller->cluster_id) ||
-	    partition_reader_open(&r, cli, local_partition_dir(&l, broker, partition)))
-		return false;
-	while (!(e = partition_reader_next(&r))) {
-		const struct batch *b = partition_reader_batch(&r);
+	return !cli_flag(cli, "saved") && local_holds(&l, log->broker, v->controller->cluster_id) &&
+	       replica_log_read(cli, log, local_partition_dir(&l, log->broker, name));
+}
 
-		if (!batch_crc_ok(b) || b->base_offset < end)
-			break;
-		end = batch_last_offset(b) + 1;
-		newest_ms = i64_max(newest_ms, b->max_timestamp_ms);
+/* Returns the replicas that may lead. */
+static struct image_ids measure_logs(struct cli *cli, const struct view *v,
+				     const struct image_partition *p, struct replica_log *logs,
+				     struct candidates *out)
+{
+	struct image_ids live = { .n = 0 };
+
+	for (struct replica_log *log = logs; log < logs + p->replicas.n; log++) {
+		const struct image_broker *b = image_broker(v->image, log->broker);
+		bool is_up = b && !b->is_fenced;
+
+		if (is_up && replica_dirs_is_missing(v->image, p, log->broker))
+			out->missing.v[out->missing.n++] = log->broker;
+		else if (is_up && replica_log_query(cli, log))
+			live.v[live.n++] = log->broker;
+		if (image_ids_has(&live, log->broker) ||
+		    (!image_ids_has(&out->missing, log->broker) && read_local_files(cli, v, log)))
+			out->has_complete_log |= is_eligible(p, log->broker);
+		else
+			out->silent.v[out->silent.n++] = log->broker;
 	}
-	partition_reader_close(&r);
-	to->best_end = i64_max(to->best_end, end);
-	to->best_newest_ms = i64_max(to->best_newest_ms, newest_ms);
-	return e == ERR_NOT_FOUND && r.n_segments > 0;
+	if (live.n > 0)
+		return live;
+	/* A replica of a missing directory responds only if a part of it has been fetched again. */
+	for (struct replica_log *log = logs; log < logs + p->replicas.n; log++)
+		if (image_ids_has(&out->missing, log->broker))
+			(void)!replica_log_query(cli, log);
+	return out->missing;
 }
 
-static bool ask_offset(struct cli *cli, const struct image_broker *b, struct str topic,
-		       int32_t partition, int64_t time, int64_t *offset, int64_t *timestamp)
+static void compare_logs(struct cli *cli, const struct image_partition *p, struct replica_log *logs,
+			 const struct image_ids *live, struct candidates *out)
 {
-	const struct list_offsets_response_partition *answer;
-	struct partition_tasks one = { 0 };
+	const struct replica_log *newest = logs;
 
-	dispatch_add_task(cli, &one, topic, partition, b->id, time);
-	dispatch_list_offsets(cli, &one, UP_TO_LOG_END, ASK_MS);
-	if (!(answer = one.v->result))
-		return false;
-	*offset = answer->offset;
-	*timestamp = answer->timestamp;
-	return true;
-}
+	for (struct replica_log *log = logs; log < logs + p->replicas.n; log++) {
+		/* It is a mirror's source's, or damaged: no CRC covers a batch's epoch. */
+		if (log->last_epoch > p->leader_epoch)
+			log->last_epoch = EPOCH_NONE;
+		if (replica_log_is_newer(log, newest))
+			newest = log;
+	}
+	for (const struct replica_log *log = logs; log < logs + p->replicas.n; log++) {
+		int64_t valid_end = replica_log_find_divergence(cli, log, newest);
 
-/* Such a replica responds only if a part of it has been fetched again. */
-static void add_missing_candidates(struct cli *cli, const struct view *v, struct str topic,
-				   int32_t partition, struct candidates *out)
-{
-	for (int32_t i = 0; i < out->missing.n; i++) {
-		struct candidate c = { .broker = out->missing.v[i], .newest_ms = -1 };
-		int64_t ignored;
-
-		if (!ask_offset(cli, image_broker(v->image, c.broker), topic, partition,
-				LIST_LATEST, &c.end, &ignored))
-			c.end = 0;
-		out->best_end = i64_max(out->best_end, c.end);
-		out->v[out->n++] = c;
+		out->best_end = i64_max(out->best_end, valid_end);
+		out->best_newest_ms = i64_max(out->best_newest_ms, log->newest_ms);
+		if (image_ids_has(live, log->broker))
+			out->v[out->n++] = (struct candidate){ log->broker, log->end,
+							       log->newest_ms, valid_end };
 	}
 }
 
@@ -102,45 +104,28 @@ static void add_remote_log(const struct remote_log *remote, struct candidates *a
 	if (!remote || !remote->is_open)
 		return;
 	all->best_end = i64_max(all->best_end, remote->end);
-	for (int32_t i = 0; i < all->n; i++)
-		all->v[i].end = i64_max(all->v[i].end, remote->end);
+	for (struct candidate *c = all->v; c < all->v + all->n; c++) {
+		c->end = i64_max(c->end, remote->end);
+		c->valid_end = i64_max(c->valid_end, remote->end);
+	}
 }
 
 static void ask_candidates(struct cli *cli, const struct view *v, const struct image_topic *t,
-			   int32_t partition, const char *name, struct candidates *out)
+			   int32_t partition, struct candidates *out)
 {
 	const struct image_partition *p = image_partition(t, partition);
-	int64_t ignored;
+	struct replica_log logs[IMAGE_REPLICAS_MAX];
+	struct image_ids live;
 
 	*out = (struct candidates){ .best_end = -1, .best_newest_ms = -1 };
-	for (int32_t i = 0; i < p->replicas.n; i++) {
-		const struct image_broker *b = image_broker(v->image, p->replicas.v[i]);
-		struct candidate c = { .broker = p->replicas.v[i], .newest_ms = -1 };
-
-		if (b && !b->is_fenced && replica_dirs_is_missing(v->image, p, c.broker)) {
-			out->silent.v[out->silent.n++] = c.broker;
-			out->missing.v[out->missing.n++] = c.broker;
-			continue;
-		}
-		c.answers = b && !b->is_fenced &&
-			    ask_offset(cli, b, t->name, partition, LIST_LATEST, &c.end, &ignored);
-		if (!c.answers && !read_files(cli, v, c.broker, name, out)) {
-			out->silent.v[out->silent.n++] = c.broker;
-			continue;
-		}
-		out->has_complete_log |= is_eligible(p, c.broker);
-		if (!c.answers)
-			continue;
-		if (!ask_offset(cli, b, t->name, partition, LIST_MAX_TIMESTAMP, &ignored,
-				&c.newest_ms))
-			c.newest_ms = -1;
-		out->best_end = i64_max(out->best_end, c.end);
-		out->best_newest_ms = i64_max(out->best_newest_ms, c.newest_ms);
-		out->v[out->n++] = c;
-	}
-	if (out->n == 0)
-		add_missing_candidates(cli, v, t->name, partition, out);
+	for (int32_t i = 0; i < p->replicas.n; i++)
+		replica_log_init(&logs[i], (struct topic_partition){ t->name, partition },
+				 p->replicas.v[i]);
+	live = measure_logs(cli, v, p, logs, out);
+	compare_logs(cli, p, logs, &live, out);
 	add_remote_log(remote_log_find(v->image, t->id, partition), out);
+	for (int32_t i = 0; i < p->replicas.n; i++)
+		replica_log_fini(&logs[i]);
 }
 
 static void time_cell(struct out *o, int64_t ms)
@@ -177,16 +162,22 @@ static void loss_cells(struct out *o, const struct candidates *all, int64_t lost
 static void candidate_row(struct out *o, const char *name, const struct candidates *all,
 			  const struct candidate *c)
 {
-	int64_t lost = all->best_end - c->end;
+	int64_t lost = all->best_end - c->valid_end;
 
 	out_z(o, name);
 	out_i64(o, c->broker);
 	out_i64(o, c->end);
 	time_cell(o, c->newest_ms);
 	loss_cells(o, all, lost);
-	time_cell(o, lost ? c->newest_ms : -1);
+	time_cell(o, lost && c->valid_end == c->end ? c->newest_ms : -1);
 	time_cell(o, lost ? all->best_newest_ms : -1);
 	out_ids(o, all->silent.v, all->silent.n);
+	if (c->valid_end < c->end)
+		fprintf(stderr,
+			"%s: the last %" PRId64
+			" record(s) of broker %d are from a replaced leader, "
+			"and its successor did not have them\n",
+			name, c->end - c->valid_end, c->broker);
 }
 
 /* What the table says is what will have been agreed to. */
@@ -198,7 +189,7 @@ static void agree(const struct candidates *all, Weir__AgreedLoss *to)
 
 			if (all->v[k].broker != c->broker)
 				continue;
-			c->records = all->best_end - all->v[k].end;
+			c->records = all->best_end - all->v[k].valid_end;
 			c->has_is_exact = true;
 			c->is_exact = is_loss_exact(all);
 			c->has_records = c->is_exact || c->records > 0;
@@ -212,8 +203,7 @@ void unclean_loss_measure(struct cli *cli, const struct view *v, Weir__ElectLead
 		const struct image_topic *t = image_topic_named(v->image, str_of(p->topic));
 		struct candidates all;
 
-		ask_candidates(cli, v, t, p->partition,
-			       cli_name_partition(cli, t->name, p->partition), &all);
+		ask_candidates(cli, v, t, p->partition, &all);
 		agree(&all, p->agreed);
 	}
 }
@@ -224,7 +214,7 @@ static void partition_rows(struct out *o, const struct view *v, const struct ima
 	const char *name = cli_name_partition(o->cli, t->name, partition);
 	struct candidates all;
 
-	ask_candidates(o->cli, v, t, partition, name, &all);
+	ask_candidates(o->cli, v, t, partition, &all);
 	agree(&all, agreed);
 	for (int32_t i = 0; i < all.n; i++)
 		candidate_row(o, name, &all, &all.v[i]);

@@ -4,7 +4,7 @@
 #include "controller/cli/client/view.h"
 
 /* Prints, for each of these partitions without a leader (unclean_needed), its live replicas with
- * their log ends and what they lack of the longest log that can be seen.  Replicas that do not
+ * their log ends and what they lack of the newest log that can be seen.  Replicas that do not
  * answer may hold more: they are named, and the loss is not known.  What is shown becomes what is
  * agreed to. */
 void unclean_loss_print(struct cli *, const struct view *, Weir__ElectLeaders *needed);

@@ -1,0 +1,129 @@
+/* replica_log.c - see replica_log.h. */
+#include "controller/cli/model/replica_log.h"
+#include "controller/cli/client/dispatch.h"
+#include "controller/cli/offline/segments.h"
+#include "kafka/offset_for_leader_epoch.h"
+
+#define ASK_MS 2000
+#define EPOCH_VERSION 4
+
+void replica_log_init(struct replica_log *log, struct topic_partition partition, int32_t broker)
+{
+	*log = (struct replica_log){
+		.partition = partition, .broker = broker, .newest_ms = -1, .last_epoch = EPOCH_NONE
+	};
+	epoch_cache_init(&log->epochs);
+}
+
+void replica_log_fini(struct replica_log *log)
+{
+	epoch_cache_fini(&log->epochs);
+}
+
+static const struct list_offsets_response_partition *
+query_offset(struct cli *cli, const struct replica_log *log, int64_t time)
+{
+	struct partition_tasks one = { 0 };
+
+	dispatch_add_task(cli, &one, log->partition.topic, log->partition.partition, log->broker,
+			  time);
+	dispatch_list_offsets(cli, &one, UP_TO_LOG_END, ASK_MS);
+	return one.v->result;
+}
+
+static struct epoch_entry query_epoch_end(struct cli *cli, const struct replica_log *log,
+					  int32_t epoch)
+{
+	struct offset_for_leader_epoch_request_partition partition = {
+		.partition = log->partition.partition,
+		.current_leader_epoch = -1,
+		.leader_epoch = epoch,
+	};
+	struct offset_for_leader_epoch_request_topic topic = { log->partition.topic, &partition,
+							       1 };
+	struct offset_for_leader_epoch_request in = { .replica_id = EPOCH_INSPECTOR_ID,
+						      .topics = &topic,
+						      .n_topics = 1 };
+	struct offset_for_leader_epoch_response out;
+
+	if (cluster_request(
+		    cli, log->broker,
+		    requests_make_call(API_OFFSET_FOR_LEADER_EPOCH, EPOCH_VERSION, &in, &out),
+		    ASK_MS) ||
+	    out.n_topics != 1 || out.topics->n_partitions != 1 ||
+	    out.topics->partitions->error_code)
+		return (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
+	return (struct epoch_entry){ out.topics->partitions->leader_epoch,
+				     out.topics->partitions->end_offset };
+}
+
+/* The largest epoch up to `epoch` that has records, and its end. */
+static struct epoch_entry find_epoch_end(struct cli *cli, const struct replica_log *log,
+					 int32_t epoch)
+{
+	if (!log->is_offline)
+		return query_epoch_end(cli, log, epoch);
+	return epoch_cache_end_of(&log->epochs, i32_min(epoch, log->last_epoch), log->end);
+}
+
+bool replica_log_query(struct cli *cli, struct replica_log *log)
+{
+	const struct list_offsets_response_partition *found = query_offset(cli, log, LIST_LATEST);
+
+	if (!found)
+		return false;
+	log->end = found->offset;
+	if ((found = query_offset(cli, log, LIST_MAX_TIMESTAMP)))
+		log->newest_ms = found->timestamp;
+	log->last_epoch = query_epoch_end(cli, log, INT32_MAX).epoch;
+	return true;
+}
+
+bool replica_log_read(struct cli *cli, struct replica_log *log, const char *dir)
+{
+	struct partition_reader r;
+	enum err e;
+
+	log->is_offline = true;
+	if (partition_reader_open(&r, cli, dir))
+		return false;
+	while (!(e = partition_reader_next(&r))) {
+		const struct batch *b = partition_reader_batch(&r);
+
+		if (!batch_crc_ok(b) || b->base_offset < log->end)
+			break;
+		epoch_cache_assign(&log->epochs, b->leader_epoch, b->base_offset);
+		log->end = batch_last_offset(b) + 1;
+		log->newest_ms = i64_max(log->newest_ms, b->max_timestamp_ms);
+	}
+	partition_reader_close(&r);
+	log->last_epoch = epoch_cache_latest(&log->epochs);
+	return e == ERR_NOT_FOUND && r.n_segments > 0;
+}
+
+bool replica_log_is_newer(const struct replica_log *log, const struct replica_log *than)
+{
+	return log->last_epoch != than->last_epoch ? log->last_epoch > than->last_epoch
+						   : log->end > than->end;
+}
+
+/* As a follower does it (KIP-279): go back to the last epoch that both logs have. */
+int64_t replica_log_find_divergence(struct cli *cli, const struct replica_log *log,
+				    const struct replica_log *newer)
+{
+	struct epoch_entry own = { log->last_epoch, log->end };
+
+	while (own.epoch != EPOCH_NONE && own.epoch != newer->last_epoch) {
+		struct epoch_entry other = find_epoch_end(cli, newer, own.epoch), earlier;
+
+		if (other.epoch == EPOCH_NONE)
+			break;
+		if (other.epoch >= own.epoch)
+			return i64_min(own.start_offset, other.start_offset);
+		earlier = find_epoch_end(cli, log, other.epoch);
+		if (earlier.epoch == EPOCH_NONE || earlier.epoch > other.epoch)
+			break;
+		own = earlier;
+	}
+	return own.start_offset;
+}
