@@ -2,6 +2,7 @@
 """moved_replicas.py - no reassignment or cancel deletes the only copy of acknowledged records."""
 import os
 import sys
+from contextlib import contextmanager
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, read_all, send_ok, values
@@ -28,7 +29,7 @@ def wait_moved(c):
 def restore_truncated(c, broker):
     """Returns the keys and values of the only entry of the trash."""
     entry, = wait_for(lambda: list_trash(c), 30, "an entry of the trash")
-    expect_eq((entry["reason"], entry["brokers"]), ("truncated", [broker]), "the entry")
+    expect_eq((entry["reason"], entry["partition"], entry["brokers"]), ("truncated", 0, [broker]), "the entry")
     c.weir("trash", "restore", entry["id"], "--as", "saved")
     return [(m.key(), m.value()) for m in read_all(c, "saved")]
 
@@ -149,8 +150,9 @@ def list_losses(c, *flags):
     return {i["candidate"]: i["lost_at_least"] for i in items}
 
 
-@test
-def the_uncommitted_tail_of_a_former_leader_does_not_win_an_unclean_election():
+@contextmanager
+def leave_uncommitted_tail():
+    """Broker 1 has the longest log. Broker 3 has the records that are yielded, and the dead broker 2 one more."""
     patient = {"broker.session.timeout.ms": 600000, "broker.stall.max.ms": 600000}
     with Cluster(conf={"replica.stream.enable": "false"}, controller_conf=patient) as c:
         c.create("t", [[1, 2, 3]], min_insync_replicas=1)
@@ -175,10 +177,25 @@ def the_uncommitted_tail_of_a_former_leader_does_not_win_an_unclean_election():
         c.restart(1)
         c.restart(3)
         wait_for(lambda: len(list_losses(c)) == 2, 30, "both candidates")
+        yield c, committed
+
+
+@test
+def the_uncommitted_tail_of_a_former_leader_does_not_win_an_unclean_election():
+    with leave_uncommitted_tail() as (c, committed):
         expect_eq(list_losses(c), {1: 2, 3: None}, "the losses")
         expect_eq(list_losses(c, "--dir", c.dir), {1: 3, 3: 1}, "the losses, with the files of broker 2")
         said = c.weir("leaders", "elect", "t-0", "--unclean", "--allow-data-loss").stderr
         expect("of broker 1 are from a replaced leader" in said, said)
+        expect_eq(values(c, "t"), committed, "the records")
+
+
+@test
+def the_uncommitted_tail_of_a_former_leader_does_not_win_an_undelete():
+    with leave_uncommitted_tail() as (c, committed):
+        c.weir("topics", "delete", "t", "--yes")
+        wait_for(lambda: [e["brokers"] for e in c.json("trash", "list", check=False)["items"]] == [[1, 3]], 30, "both entries")
+        c.weir("topics", "undelete", "t", "--accept-loss", check=False)    # broker 2 is down
         expect_eq(values(c, "t"), committed, "the records")
 
 

@@ -127,6 +127,39 @@ TEST(a_copy_from_an_earlier_deletion_is_no_holder)
 	tear_down(&f);
 }
 
+TEST(incomplete_replicas_are_ranked_by_their_logs_and_not_by_their_metadata)
+{
+	static const struct {
+		int32_t epoch, log_epoch;
+		int64_t start, end;
+	} better_and_worse[][2] = {
+		{ { 4, 2, 0, 500 }, { 9, -1, 0, 0 } },     /* a move has just added one */
+		{ { 4, 2, 0, 500 }, { 9, 2, 0, 20 } },     /* and copied a little */
+		{ { 4, 3, 0, 100 }, { 9, 2, 0, 500 } },    /* a former leader's tail */
+		{ { 9, -1, 900, 900 }, { 4, 2, 0, 500 } }, /* all were trimmed since */
+		{ { 4 + TRASH_EPOCH_GAP, 2, 0, 20 }, { 4, 2, 0, 500 } }, /* an earlier deletion */
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(better_and_worse); i++)
+		for (int32_t better = 1; better <= 2; better++) {
+			struct fixture f;
+
+			set_up(&f, 0);
+			for (int32_t id = 1; id <= 2; id++) {
+				int k = id != better;
+				Weir__TrashEntry *e = add_entry(
+					&f, id, WEIR__TRASH_REASON__TRASH_TOPIC_DELETED,
+					better_and_worse[i][k].start, better_and_worse[i][k].end);
+
+				e->epoch = better_and_worse[i][k].epoch;
+				e->has_log_epoch = true;
+				e->log_epoch = better_and_worse[i][k].log_epoch;
+			}
+			EXPECT_EQ(plan_only_item(&f).holders[0].broker, better);
+			tear_down(&f);
+		}
+}
+
 TEST(a_lone_entry_is_complete_only_if_the_metadata_agrees)
 {
 	for (int32_t n_complete = 1; n_complete <= 2; n_complete++)

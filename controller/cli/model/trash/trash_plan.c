@@ -210,8 +210,17 @@ static void add_holder(struct trash_partition_plan *plan, struct trash_holder h)
 	plan->holders[at] = h;
 }
 
+/* Logs of one deletion are ranked by their own epochs: a broker with the latest metadata may have
+ * an empty replica.  A log without an epoch has no records, and counts by its end. */
 static bool is_better(const Weir__TrashEntry *e, const Weir__TrashEntry *than)
 {
+	if (e->has_log_epoch && than->has_log_epoch &&
+	    llabs((long long)e->epoch - than->epoch) < TRASH_EPOCH_GAP) {
+		if (e->log_epoch != than->log_epoch && i32_min(e->log_epoch, than->log_epoch) >= 0)
+			return e->log_epoch > than->log_epoch;
+		if (e->end != than->end)
+			return e->end > than->end;
+	}
 	if (is_described(e) != is_described(than) && e->end != than->end)
 		return e->end > than->end; /* their epochs are not of one kind */
 	return e->epoch != than->epoch ? e->epoch > than->epoch : e->end > than->end;
