@@ -136,6 +136,7 @@ void clients_accept(void *arg, struct env *env, struct conn *conn)
 	c->authn = authn_new(c);
 	client_bind(c);
 	if ((pause_ms = charge_connection(c)) > 0) {
+		client_limits_log_rejection(b->limits, c, "the quota connection_creation_rate");
 		client_turn(c, CLIENT_ENDING);
 		client_throttle(c, i64_min(pause_ms, REFUSED_MS_MAX));
 		pump(c);

@@ -8,7 +8,10 @@
 #include "common/base/spin.h"
 #include "common/meta/config/ip_overrides.h"
 
+#include <stdio.h>
+
 #define WARN_EVERY_MS 1000
+#define ORIGIN_MAX 96
 /* A connection that would wait longer is closed: its client would time out and connect again, and
  * the wait would grow without end. */
 #define DELAY_MS_MAX 5000
@@ -60,15 +63,23 @@ void client_limits_free(struct client_limits *l)
 	mem_free(l);
 }
 
+static bool is_on_peer_listener(const struct broker_conf *conf, const struct client *c)
+{
+	return conf->n_listeners > 1 && c->listener == conf->inter_broker;
+}
+
 bool client_limits_enter(struct client_limits *l, struct client *c, int64_t *delay_ms)
 {
 	struct client_allowance allowed = find_allowance(l->conf, c);
-	int64_t now_us = env_mono_us(c->home->shard->env), now_ms = now_us / 1000;
-	bool may_warn = false;
+	int64_t now_us = env_mono_us(c->home->shard->env);
+	struct str host = c->caller->who.host, name;
+	char text[ORIGIN_MAX];
 	const char *limit;
 	struct client_ip *ip;
-	struct str name = c->caller->who.host;
 
+	snprintf(text, sizeof(text), "%s%.*s", is_on_peer_listener(l->conf, c) ? "peer " : "",
+		 (int)host.n, host.at);
+	name = str_of(text);
 	spin_lock(&l->busy);
 	ip = strmap_find(&l->ips, name);
 	limit = over_limit(l, &allowed, c->listener, ip ? ip->n : 0, now_us);
@@ -82,19 +93,35 @@ bool client_limits_enter(struct client_limits *l, struct client *c, int64_t *del
 			count_connection(&l->listener[c->listener], allowed.listener, now_us));
 		ip->n++;
 		c->ip = ip;
-	} else if (l->warned_ms == 0 || now_ms - l->warned_ms > WARN_EVERY_MS) {
-		l->warned_ms = now_ms;
-		may_warn = true;
 	}
 	spin_unlock(&l->busy);
-	if (limit)
-		condition_note_limit(c->home->shard->broker, now_ms);
+	if (limit) {
+		condition_note_limit(c->home->shard->broker, now_us / 1000);
+		client_limits_log_rejection(l, c, limit);
+	}
+	return limit == NULL;
+}
+
+struct str client_limits_get_origin(const struct client *c)
+{
+	return c->ip->name;
+}
+
+void client_limits_log_rejection(struct client_limits *l, const struct client *c, const char *limit)
+{
+	int64_t now_ms = env_mono_ms(c->home->shard->env);
+	bool may_warn;
+
+	spin_lock(&l->busy);
+	may_warn = l->warned_ms == 0 || now_ms - l->warned_ms > WARN_EVERY_MS;
+	if (may_warn)
+		l->warned_ms = now_ms;
+	spin_unlock(&l->busy);
 	if (may_warn)
 		log_warn("client",
 			 "rejected a connection: raise the limit or open fewer connections",
-			 F_Z("limit", limit), F_STR("address", name),
+			 F_Z("limit", limit), F_STR("address", c->caller->who.host),
 			 F_STR("listener", l->conf->listener[c->listener].name));
-	return limit == NULL;
 }
 
 void client_limits_leave(struct client_limits *l, struct client *c)
@@ -118,7 +145,6 @@ static struct client_allowance find_allowance(const struct broker_conf *conf,
 {
 	const struct image *im = c->home->shard->image;
 	const struct broker_listener *listener = &conf->listener[c->listener];
-	bool is_peer = conf->n_listeners > 1 && c->listener == conf->inter_broker;
 	struct client_allowance a = { .listener = listener->connections };
 	struct dynamic_conf now = conf->dynamic;
 
@@ -127,7 +153,7 @@ static struct client_allowance find_allowance(const struct broker_conf *conf,
 		a.listener =
 			dynamic_conf_of_listener(a.listener, im, conf->node_id, listener->name);
 	}
-	a.broker = is_peer ? CONNECTION_LIMITS_NONE : now.connections;
+	a.broker = is_on_peer_listener(conf, c) ? CONNECTION_LIMITS_NONE : now.connections;
 	a.per_ip = ip_overrides_find(now.ip_overrides, c->caller->who.host);
 	a.is_overridden = a.per_ip >= 0;
 	if (!a.is_overridden)

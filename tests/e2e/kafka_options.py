@@ -148,6 +148,21 @@ def connections_are_limited_by_listener_address_and_rate() -> None:
 
 
 @test
+def clients_do_not_use_up_the_limits_of_a_broker_at_their_address() -> None:
+    with Cluster(brokers=1) as c, contextlib.ExitStack() as stack:
+        inner, outer = int(c.bootstrap.split(":")[1]), free_base_port()
+        restart_with(c, f"listeners=PLAINTEXT://{c.bootstrap},OUTER://127.0.0.1:{outer}",
+                     "listener.security.protocol.map=OUTER:PLAINTEXT", "max.connections.per.ip.overrides=127.0.0.2:1")
+        for port in (outer, inner):
+            expect(is_served(stack.enter_context(connect(port, "127.0.0.2"))), f"the first connection to {port}")
+            expect(not is_admitted(port, "127.0.0.2"), f"the second connection to {port}")
+        c.weir("quotas", "set", "--ip", "127.0.0.3", "connections=1")
+        wait_for(lambda: not all(is_admitted(outer, "127.0.0.3") for _ in range(20)) and "connection_creation_rate" in c.log_text(1),
+                 60, "the quota to be used up, and named in the log")
+        expect(all(is_admitted(inner, "127.0.0.3") for _ in range(8)), "connections to the inter-broker listener")
+
+
+@test
 def weir_names_a_mistyped_line_of_a_client_file() -> None:
     with Cluster(brokers=1) as c:
         path = os.path.join(c.dir, "client.properties")

@@ -1,6 +1,7 @@
 /* charge.c - see charge.h.  Whose limit it is and how long to pause: quota.h. */
 #include "broker/client/quota/charge.h"
 
+#include "broker/client/client_limits.h"
 #include "broker/client/quota/buckets.h"
 #include "broker/client/authz.h"
 #include "common/base/crc32c.h"
@@ -304,14 +305,13 @@ int64_t charge_partitions_ms(struct req *q)
 int64_t charge_connection(const struct client *c)
 {
 	struct buckets *all = c->home->shard->broker->buckets;
-	struct str host = c->caller->who.host;
-	double limit = quota_of_ip(quotas_now(c), host);
+	double limit = quota_of_ip(quotas_now(c), c->caller->who.host);
 	int64_t now_us = env_mono_us(c->home->shard->env), pause_ms;
 	struct bucket *b;
 
 	if (limit <= 0)
 		return 0;
-	b = bucket_take(all, QUOTA_CONNECTIONS, limit, host, now_us);
+	b = bucket_take(all, QUOTA_CONNECTIONS, limit, client_limits_get_origin(c), now_us);
 	pause_ms = quota_pause(&b->used, now_us);
 	if (pause_ms == 0)
 		(void)quota_charge(&b->used, limit, 1, now_us);
