@@ -83,7 +83,10 @@ static void tell(struct req *q, const struct authz_ask *ask, const struct authz_
 		 F_Z("operation", acl_op_name((int)ask->op)),
 		 F_Z("resource", acl_type_name((int)ask->type)), F_STR("name", ask->name),
 		 F_Z("api", q->wire->name), F_STR("client_id", q->head.client_id),
-		 F_Z("why", authz_why_text(v)), F_STR("allow", authz_remedy(&q->arena, ask)));
+		 F_Z("why", authz_why_text(v)),
+		 v->why == AUTHZ_ACL
+			 ? F_Z("see", "weir acls list") /* a denial overrides any grant */
+			 : F_STR("allow", authz_remedy(&q->arena, ask)));
 }
 
 bool authz_authorize(struct req *q, enum acl_op op, enum acl_type type, struct str name)

@@ -5,6 +5,7 @@
  * instead. */
 #include "broker/client/client.h"
 #include "common/base/log.h"
+#include "common/rpc/frame.h"
 #include "kafka/apis.h"
 
 #include <stdio.h>
@@ -22,6 +23,10 @@ void client_tell_refused(const struct req *q, enum err why)
 	snprintf(api, sizeof(api), "%s", wire ? wire->name : "unknown");
 	if (why == ERR_UNSUPPORTED)
 		tell_version(q, peer, api);
+	else if (q->head.api_key == RPC_CALL << 8) /* weir probes an address that has failed it */
+		log_info("client",
+			 "a request for a controller reached this broker, connection closed",
+			 F_Z("peer", peer));
 	else
 		log_warn("client", "a request cannot be read, connection closed",
 			 F_STR("client_id", q->head.client_id), F_Z("peer", peer),

@@ -24,7 +24,9 @@ static int16_t find_first_error(const struct schema *schema, const uint8_t *mess
 		const uint8_t *elements;
 		int32_t n;
 
-		if (row->kind == KIND_I16 && strstr(row->name, "error_code"))
+		/* CreateTopics has succeeded even if it may not return the topic's configs. */
+		if (row->kind == KIND_I16 && strstr(row->name, "error_code") &&
+		    strcmp(row->name, "topic_config_error_code") != 0)
 			memcpy(&error, message + row->at, sizeof(error));
 		if (row->kind != KIND_STRUCT || !row->is_array)
 			continue;

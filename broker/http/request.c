@@ -77,9 +77,13 @@ bool web_request_may(struct web_request *v, enum acl_op op, enum acl_type type, 
 
 	if (authz_authorize(v->q, op, type, name))
 		return true;
-	http_say(v->ask, 403, "%s An administrator can allow it: %s",
-		 authz_refusal(v->q, op, type, name).message.at,
-		 authz_remedy(&v->ask->mem, &ask).at);
+	if (authz_decide(v->q, &ask).why == AUTHZ_ACL)
+		http_say(v->ask, 403, "%s An administrator can find the denial: weir acls list",
+			 authz_refusal(v->q, op, type, name).message.at);
+	else
+		http_say(v->ask, 403, "%s An administrator can allow it: %s",
+			 authz_refusal(v->q, op, type, name).message.at,
+			 authz_remedy(&v->ask->mem, &ask).at);
 	return false;
 }
 

@@ -61,6 +61,15 @@ def read(c, topic, group):
 
 
 @test
+def the_log_suggests_no_grant_that_a_denial_would_override():
+    with Cluster(1, conf=ON) as c:
+        administer(c, "acls", "deny", "ANONYMOUS", "create", "topics/orders")
+        expect_eq(create(c, "orders"), "TOPIC_AUTHORIZATION_FAILED", "the creation")
+        line, = wait_for(lambda: [r for r in refusals(c) if "an ACL denies it" in r], 5, "a line about it")
+        expect("weir acls allow" not in line and "weir acls list" in line, line)
+
+
+@test
 def the_log_names_the_command_that_would_allow_it():
     with Cluster(1, conf=ON) as c:
         expect_eq(create(c, "orders"), "TOPIC_AUTHORIZATION_FAILED", "who may nothing creates a topic")

@@ -74,6 +74,12 @@ static int read_entity(struct cli *cli, struct quota_entity *out)
 		const char *name = cli_flag(cli, part_flags[p]);
 
 		out->has[p] = name != NULL;
+		if (cli_flag_at(cli, part_flags[p], 1))
+			fprintf(stderr, "warning: --%s is repeated, but only %s is changed\n",
+				part_flags[p], name);
+		if (name && strlen(name) > 1 && name[strlen(name) - 1] == '*')
+			fprintf(stderr, "warning: quotas have no prefixes: %s is a literal name\n",
+				name);
 		if (name && strcmp(name, "*") != 0)
 			out->name[p] = str_of(name);
 	}
@@ -120,7 +126,8 @@ static void tell(struct cli *cli, const struct quota_entity *e, const Weir__Quot
 		out_bool(&o, is_dry);
 		if (out_is_for_people(cli))
 			printf("%s: %s %s%s\n", quota_whose(&cli->mem, e), v[i].key,
-			       limit > 0 ? quotas_limit_text(cli, key, limit) : "without a limit",
+			       limit > 0 ? quotas_limit_text(cli, key, limit)
+					 : "not set; a less specific quota may apply",
 			       is_dry ? " (dry run: nothing was changed)" : "");
 	}
 	if (out_is_for_people(cli))
@@ -339,7 +346,8 @@ const struct cmd quotas_commands[] = {
 		     FLAG_DRY_RUN } },
 	{ "quotas top", "", 0, 0, "show each client's usage and how much it is throttled",
 	  "Covers all connected clients, summed over the brokers. HELD BACK is the share of the\n"
-	  "time for which a quota throttled the client's connections.",
+	  "time for which a quota throttled a connection, summed over the client's connections.\n"
+	  "A throttle time counts when it starts, so even one connection may exceed 100%.",
 	  "weir quotas top\nweir quotas top --interval 10s",
 	  .json = "UsageList[user:str client_id:str bytes_in_per_s:int bytes_out_per_s:int "
 		  "request_percentage:num held_back_percentage:num]",
