@@ -7,6 +7,7 @@
 #include "broker/shard/dirs/dir_assignments.h"
 #include "broker/shard/partition/discard.h"
 #include "broker/shard/replication/follow.h"
+#include "broker/shard/replication/reconcile.h"
 #include "broker/shard/tasks/move.h"
 #include "broker/shard/partition_open.h"
 #include "broker/shard/base/shard.h"
@@ -123,8 +124,10 @@ static void adopt(struct partition *p, const struct image_topic *t)
 		local_log_restart(p);
 		return;
 	}
-	if (is_elected)
+	if (is_elected) {
 		local_log_commit_uploaded(p);
+		reconcile_restore_high_watermark(p);
+	}
 	assign_role(p, ip, has_resigned ? -1 : ip->leader);
 	copy_state_notify(p);
 	discard_second_copies(p);

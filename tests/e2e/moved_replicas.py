@@ -200,6 +200,24 @@ def the_uncommitted_tail_of_a_former_leader_does_not_win_an_undelete():
 
 
 @test
+def committed_records_stay_readable_after_a_kill_while_too_few_replicas_are_in_sync():
+    for is_unclean in (False, True):
+        with Cluster(conf=CHECKPOINT_OFTEN) as c:
+            c.create("t", [[1, 2, 3]], min_insync_replicas=2)
+            write(c, b"a", b"b")
+            wait_checkpointed(c, 2, 1, 2, 3)
+            for broker, isr in ((2, [1, 3]), (3, [1])):
+                c.kill(broker)
+                c.wait_isr("t", isr)
+            c.kill(1)
+            c.restart(2 if is_unclean else 1)
+            if is_unclean:
+                wait_for(lambda c=c: elect_unclean(c) == 2, 30, "the unclean election")
+            c.wait_isr("t", [2 if is_unclean else 1])
+            expect_eq(values(c, "t"), [b"a", b"b"], f"the records (unclean: {is_unclean})")
+
+
+@test
 def replicas_that_have_followed_since_an_unclean_election_leave_nothing_in_the_trash():
     with Cluster() as c:
         write_past_broker_2(c)

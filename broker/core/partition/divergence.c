@@ -32,6 +32,21 @@ int64_t divergence_committed_end(const struct divergence_facts *f)
 	return i64_max(f->replica->high_watermark, before);
 }
 
+/* The checkpoint is outdated if committed records were truncated and replaced just before the kill.
+ * Even then it is safe for the only eligible replica: every later leader first copies its log, or
+ * is elected with an accepted loss. */
+int64_t divergence_find_first_high_watermark(const struct divergence_facts *f)
+{
+	const struct image_partition *m = f->metadata;
+	bool may_be_outdated =
+		divergence_find_doubtful_epoch(m) > 0 || m->mirroring.order_epoch > 0;
+
+	if (may_be_outdated && (m->isr.n > 1 || m->elr.n > 0 || m->has_conflict))
+		return divergence_committed_end(f);
+	return i64_max(f->replica->high_watermark,
+		       i64_min(f->checkpointed_high_watermark, f->replica->log_end));
+}
+
 /* A high watermark may be stale.  After an unclean election of either kind the records above it may
  * have been acknowledged too, so they do not count as uncommitted, and go to the trash. */
 unsigned divergence_evidence(const struct divergence_facts *f, int64_t offset)

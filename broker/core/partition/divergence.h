@@ -22,6 +22,8 @@ struct divergence_facts {
 int32_t divergence_find_doubtful_epoch(const struct image_partition *);
 /* Follower: the offset below which it counts its records as committed. */
 int64_t divergence_committed_end(const struct divergence_facts *);
+/* Elected replica: the high watermark with which it starts to lead. */
+int64_t divergence_find_first_high_watermark(const struct divergence_facts *);
 /* Follower: its evidence (discard_rule.h) for truncating the log at `offset`. */
 unsigned divergence_evidence(const struct divergence_facts *, int64_t offset);
 /* Follower that was told to truncate at `offset`: where the logs begin to differ.  That may be

@@ -247,5 +247,7 @@ enum kerr partition_refusal(const struct partition *);
 int64_t partition_last_stable(const struct partition *);
 /* Where a leader epoch ends in this log, for a follower or a consumer that has seen it. */
 struct epoch_entry partition_find_epoch_end(const struct partition *, int32_t epoch);
+/* Before it leads: raises the high watermark to an offset that is known to be committed. */
+void partition_learn_committed(struct partition *, int64_t end);
 /* Is the replication to this follower throttled: named by the topic, and not caught up? */
 bool partition_throttles(const struct partition *, int32_t follower);

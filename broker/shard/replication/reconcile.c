@@ -223,6 +223,13 @@ void reconcile_limit_removed_tombstones(struct partition *p)
 	r->tombstones_removed_to = i64_min(r->tombstones_removed_to, p->replica.log_end);
 }
 
+void reconcile_restore_high_watermark(struct partition *p)
+{
+	struct divergence_facts f = gather_facts(p);
+
+	partition_learn_committed(p, divergence_find_first_high_watermark(&f));
+}
+
 /* A leader cannot compare records that it has deleted.  If they are all that this replica has, its
  * last ones may never have been committed, and a restart could bring them back above the log start.
  * The leader's log start cannot pass such records of a replica in the ISR or the ELR.  Such a

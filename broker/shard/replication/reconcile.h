@@ -27,6 +27,9 @@ bool reconcile_is_ineligible(const struct partition *, int32_t follower);
 bool reconcile_skips_records(const struct partition *, int32_t follower, int64_t follower_end,
 			     int32_t follower_epoch);
 void reconcile_limit_removed_tombstones(struct partition *); /* before it leads */
+/* Before it leads: records that were committed before a kill stay readable, even if too few
+ * replicas are in sync to move the high watermark. */
+void reconcile_restore_high_watermark(struct partition *);
 /* Process end. */
 void reconcile_free(struct partition *);
 /* Leader, for a follower's fetch that diverges.  True: the follower must not truncate. */

@@ -93,11 +93,8 @@ void local_log_commit_uploaded(struct partition *p)
 {
 	const struct remote_log *remote = partition_get_remote(p);
 
-	if (remote && remote->end > p->replica.high_watermark)
-		partition_step(p, &(struct replica_event){
-					  .kind = REPLICA_EV_APPENDED,
-					  .now_ms = env_mono_ms(p->shard->env),
-					  .appended = { p->replica.log_end, remote->end, -1 } });
+	if (remote)
+		partition_learn_committed(p, remote->end);
 }
 
 /* After a shortage maintenance.c retries. */
