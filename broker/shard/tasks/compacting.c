@@ -70,6 +70,7 @@ static void run_work(struct call *);
 static void ran(struct call *);
 static void look_at(struct partition *, struct candidate *best);
 static void roll_if_due(struct partition *);
+static bool repeat_lost_roll(struct partition *);
 static bool is_idle(const struct partition *, int64_t now_ms);
 static bool is_overdue(struct partition *, const struct compact_extent *);
 
@@ -348,7 +349,7 @@ static void look_at(struct partition *p, struct candidate *best)
 	if (!is_idle(p, env_mono_ms(p->shard->env)))
 		return;
 	if (dirs_is_stalled(p->shard->broker->dirs, p->dir) ||
-	    (is_wanted && (is_half_closed(p) || awaits_bounds(p)))) {
+	    (is_wanted && (is_half_closed(p) || awaits_bounds(p) || repeat_lost_roll(p)))) {
 		best->is_waiting |= is_wanted;
 		return;
 	}
@@ -490,6 +491,25 @@ void compacting_want(struct partition *p)
 	begin_roll(p, end_requested_roll);
 }
 
+static void end_repeated_roll(struct partition *p, enum err e)
+{
+	p->compact->is_rolling = false;
+	if (e && e != ERR_CLOSED)
+		note_request(p, e);
+}
+
+/* A move to another directory joins segments, and a truncation reopens one. */
+static bool repeat_lost_roll(struct partition *p)
+{
+	int64_t active = plog_segment_base(p->log, plog_end(p->log));
+
+	if (active >= p->compact->end_then ||
+	    plog_compact_segment(p->log, plog_segments(p->log) - 1).bytes == 0)
+		return false;
+	begin_roll(p, end_repeated_roll);
+	return true;
+}
+
 static bool is_roll_due(const struct partition *p)
 {
 	int64_t lag_ms = p->conf.max_compaction_lag_ms;
@@ -509,6 +529,12 @@ static void roll_if_due(struct partition *p)
 	if (is_idle(p, env_mono_ms(p->shard->env)) && !plog_is_lent(p->log) &&
 	    !dirs_is_stalled(p->shard->broker->dirs, p->dir) && is_roll_due(p))
 		begin_roll(p, end_automatic_roll);
+}
+
+void compacting_note_move_end(struct partition *p)
+{
+	if (p->compact && p->compact->is_wanted && !p->shard->is_stopping)
+		kick(p->shard->broker);
 }
 
 void compacting_note_repair(struct partition *p)

@@ -68,6 +68,7 @@ int64_t compacting_get_rate(const struct shard *); /* bytes per second, or THROT
 int64_t compacting_next_ms(struct partition *, const struct compact_extent *);
 struct compact_note *compacting_note(struct partition *);
 void compacting_note_repair(struct partition *); /* a round that met damage is retried now */
+void compacting_note_move_end(struct partition *); /* a request has waited for the move */
 /* Is it one that cannot be compacted?  Then in a few words why. */
 bool compacting_trouble(const struct partition *, char *why, size_t cap);
 
