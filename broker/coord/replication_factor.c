@@ -106,10 +106,9 @@ static void ask(struct coord *c, const struct image_topic *t, int32_t factor)
 		weir__reassign_partition__init(p);
 		p->topic = (char *)(uintptr_t)arena_str(&x->arena, t->name).at;
 		p->partition = i;
-		p->replicas = arena_must(&x->arena, sizeof(*p->replicas));
-		weir__broker_ids__init(p->replicas);
-		p->replicas->n_id = (size_t)rows[i].replicas.n;
-		p->replicas->id = rows[i].replicas.v;
+		p->replicas = image_ids_make_message(&x->arena, &rows[i].replicas);
+		p->planned_from =
+			image_ids_make_message(&x->arena, &image_partition(t, i)->replicas);
 		m->partitions[m->n_partitions++] = p;
 	}
 	x->call = (struct ctl_call){ .request = arena_must(&x->arena, sizeof(Weir__Request)),

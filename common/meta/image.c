@@ -271,6 +271,17 @@ struct image_ids image_ids_without(const struct image_ids *ids, const struct ima
 	return left;
 }
 
+Weir__BrokerIds *image_ids_make_message(struct arena *mem, const struct image_ids *ids)
+{
+	Weir__BrokerIds *m = arena_must(mem, sizeof(*m));
+	size_t bytes = (size_t)ids->n * sizeof(ids->v[0]);
+
+	weir__broker_ids__init(m);
+	m->n_id = (size_t)ids->n;
+	m->id = memcpy(arena_must(mem, bytes + 1), ids->v, bytes);
+	return m;
+}
+
 uint32_t image_mask_adding(const struct image_partition *p)
 {
 	uint32_t mask = 0;

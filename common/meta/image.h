@@ -191,6 +191,8 @@ struct str image_answer(const struct image *, int32_t broker, int64_t epoch, int
 bool image_ids_has(const struct image_ids *, int32_t id);
 void image_ids_drop(struct image_ids *, int32_t id);     /* the others keep their order */
 struct image_ids image_ids_without(const struct image_ids *, const struct image_ids *drop);
+struct arena;
+Weir__BrokerIds *image_ids_make_message(struct arena *, const struct image_ids *);
 uint32_t image_mask_adding(const struct image_partition *); /* bit i: a move adds replicas.v[i] */
 /* The replicas that it is to have: less those that a move takes away once the others are there. */
 struct image_ids image_targets(const struct image_partition *);

@@ -51,6 +51,23 @@ void decide_reassign(struct ctl_result *r, const struct ctl_cmd *cmd)
 	r->reply.reassignments = out;
 }
 
+static bool has_brokers(const struct image_ids *ids, const Weir__BrokerIds *m)
+{
+	for (size_t i = 0; i < m->n_id; i++)
+		if (!image_ids_has(ids, m->id[i]))
+			return false;
+	return m->n_id == (size_t)ids->n;
+}
+
+/* It would undo a move that began meanwhile.  A retry finds its own targets. */
+static bool is_outdated(const Weir__ReassignPartition *m, const struct image_partition *p)
+{
+	struct image_ids targets = image_targets(p);
+
+	return m->replicas != NULL && m->planned_from != NULL &&
+	       !has_brokers(&targets, m->planned_from) && !has_brokers(&targets, m->replicas);
+}
+
 static struct kerr_why reassign_one(struct ctl_result *r, const Weir__ReassignPartition *m,
 				    bool may_change_rf)
 {
@@ -61,6 +78,10 @@ static struct kerr_why reassign_one(struct ctl_result *r, const Weir__ReassignPa
 	if (t == NULL || image_partition(t, m->partition) == NULL)
 		return because(r, KERR_UNKNOWN_TOPIC_OR_PARTITION,
 			       "There is no such topic or partition.");
+	if (is_outdated(m, image_partition(t, m->partition)))
+		return because(r, KERR_REASSIGNMENT_IN_PROGRESS,
+			       "The replicas were changed after this move was planned; run the "
+			       "command again.");
 	e = election_of(r, im, t, m->partition);
 	return m->replicas != NULL ? change(r, &e, m->replicas, may_change_rf) : cancel(r, &e);
 }

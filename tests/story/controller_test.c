@@ -387,8 +387,8 @@ static bool do_reassign(struct ctlworld *w, const struct words *x)
 {
 	Weir__ReassignPartitions m = WEIR__REASSIGN_PARTITIONS__INIT;
 	Weir__ReassignPartition p = WEIR__REASSIGN_PARTITION__INIT, *v[] = { &p };
-	Weir__BrokerIds ids = WEIR__BROKER_IDS__INIT;
-	int32_t to[IMAGE_REPLICAS_MAX];
+	Weir__BrokerIds ids = WEIR__BROKER_IDS__INIT, planned_from = WEIR__BROKER_IDS__INIT;
+	int32_t to[IMAGE_REPLICAS_MAX], from[IMAGE_REPLICAS_MAX];
 	struct ctl_cmd cmd = { .kind = CTL_REASSIGN, .reassign = &m };
 
 	p.partition = partition_of(x->v[1]);
@@ -396,6 +396,11 @@ static bool do_reassign(struct ctlworld *w, const struct words *x)
 	ids.id = to;
 	ids.n_id = ids_of(x->v[2], to);
 	p.replicas = strcmp(x->v[2], "cancel") == 0 ? NULL : &ids;
+	if (option(x, "from") != NULL) {
+		planned_from.id = from;
+		planned_from.n_id = ids_of(option(x, "from"), from);
+		p.planned_from = &planned_from;
+	}
 	m.has_allow_replication_factor_change = true;
 	m.allow_replication_factor_change = !has(x, "same_rf");
 	m.partitions = v;

@@ -18,18 +18,6 @@ static char *text(struct cli *cli, struct str s)
 	return (char *)(uintptr_t)cli_z(cli, s);
 }
 
-static Weir__BrokerIds *ids(struct cli *cli, const struct image_ids *from)
-{
-	Weir__BrokerIds *to = arena_must(&cli->mem, sizeof(*to));
-
-	weir__broker_ids__init(to);
-	to->id = arena_must(&cli->mem, (size_t)(from->n + 1) * sizeof(*to->id));
-	to->n_id = (size_t)from->n;
-	for (int32_t i = 0; i < from->n; i++)
-		to->id[i] = from->v[i];
-	return to;
-}
-
 static void fill(struct cli *cli, const struct plan *plan, bool cancel,
 		 Weir__ReassignPartitions *reassign)
 {
@@ -43,7 +31,11 @@ static void fill(struct cli *cli, const struct plan *plan, bool cancel,
 		weir__reassign_partition__init(p);
 		p->topic = text(cli, plan->v[i].topic);
 		p->partition = plan->v[i].partition;
-		p->replicas = cancel ? NULL : ids(cli, &plan->v[i].replicas);
+		p->replicas =
+			cancel ? NULL : image_ids_make_message(&cli->mem, &plan->v[i].replicas);
+		if (plan->v[i].planned_from.n > 0)
+			p->planned_from =
+				image_ids_make_message(&cli->mem, &plan->v[i].planned_from);
 	}
 	reassign->has_timeout_ms = true;
 	reassign->timeout_ms = (int32_t)cli->timeout_ms;

@@ -198,6 +198,7 @@ void plan_add(struct cli *cli, struct plan *p, struct str topic, int32_t partiti
 	i->partition = partition;
 	i->has_replicas = true;
 	i->replicas = *replicas;
+	i->planned_from = image_targets(now);
 	plan_compare(i, now);
 }
 

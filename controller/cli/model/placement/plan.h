@@ -10,6 +10,7 @@ struct plan_item {
 	struct str topic;
 	int32_t partition;
 	struct image_ids old, replicas; /* old: as it is, or was before a move that is under way */
+	struct image_ids planned_from;  /* the targets then; empty: the user listed the replicas */
 	bool has_replicas;
 	int at;           /* in the file's list */
 	struct str *dirs; /* for each replica, null: any; NULL: any for all */
@@ -19,6 +20,7 @@ struct plan {
 	struct plan_item *v; /* by topic and partition */
 	int n, cap;
 	int64_t rate; /* bytes/s between brokers; 0: no throttle */
+	bool is_undrain; /* its image still shows the broker as drained */
 	bool is_throttle_left; /* it does not end with the moves, the controller is too old */
 };
 

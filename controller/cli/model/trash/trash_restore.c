@@ -49,16 +49,6 @@ static struct trash_range get_range(const struct restore *r, int32_t partition)
 	return trash_plan_get_range(&r->plans[partition], find_remote(r, partition));
 }
 
-static Weir__BrokerIds *new_ids(struct cli *cli, const struct image_ids *ids)
-{
-	Weir__BrokerIds *m = arena_must(&cli->mem, sizeof(*m));
-
-	weir__broker_ids__init(m);
-	m->id = memcpy(arena_must(&cli->mem, sizeof(ids->v)), ids->v, sizeof(ids->v));
-	m->n_id = (size_t)ids->n;
-	return m;
-}
-
 static void add_config(struct cli *cli, Weir__CreateTopic *t, const char *name, const char *value)
 {
 	Weir__Config *c = t->configs[t->n_configs++] = arena_must(&cli->mem, sizeof(*c));
@@ -100,8 +90,9 @@ static void add_partitions(const struct restore *r, Weir__CreateTopic *t)
 
 		for (int32_t k = 0; k < r->plans[p].n_holders; k++)
 			holders.v[holders.n++] = r->plans[p].holders[k].broker;
-		t->assignments[t->n_assignments++] = new_ids(r->cli, &r->plans[p].replicas);
-		m->holders[m->n_holders++] = new_ids(r->cli, &holders);
+		t->assignments[t->n_assignments++] =
+			image_ids_make_message(&r->cli->mem, &r->plans[p].replicas);
+		m->holders[m->n_holders++] = image_ids_make_message(&r->cli->mem, &holders);
 	}
 	for (int32_t i = 0; i < r->item->n_copies; i++)
 		epoch = i64_max(epoch, r->item->copies[i].entry->epoch);
