@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import logdirs
 from lib.clients import producer, send_ok, values
 from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib.history import Load
@@ -17,6 +18,7 @@ from metrics import metrics
 from reassign import BROKER, TOPIC
 
 CLEANER_RATE = "log.cleaner.io.max.bytes.per.second"
+DIRS_RATE = "replica.alter.log.dirs.io.max.bytes.per.second"
 LAG_FOR_EVER = {"replica.lag.time.max.ms": 3600000}
 
 
@@ -93,6 +95,9 @@ def a_replica_that_is_being_copied_is_not_reported_as_a_fault():
         expect_eq(read_under_replicated(c), 0, "the gauge during a move")
         c.kill(2)
         wait_for(lambda: read_under_replicated(c) == 1, 30, "the gauge to count a failed follower")
+        expect("higher --throttle" not in c.weir("replicas", "status").stderr, "a warning although writes succeed")
+        c.weir("configs", "set", "topics/t", "min.insync.replicas=2")
+        expect("higher --throttle" in c.weir("replicas", "status").stderr, "no warning that the throttle prolongs the outage")
         expect("because of a move" not in read_health(c, "-o", "json"), "a failure passes for a move")
 
 
@@ -124,6 +129,20 @@ def replicas_on_drained_or_absent_brokers_are_named():
         expect(warning in c.weir("replicas", "reassign", "--plan", str(plan), "--dry-run").stderr, "a plan's warning")
         c.weir("brokers", "fence", "2")
         expect("broker 2 is out of service" in c.weir("brokers", "undrain", "3").stderr, "the note of an undrain")
+
+
+@test
+def a_move_of_leaders_does_not_undo_a_drain_that_starts_with_it():
+    with Cluster(4) as c, ThreadPoolExecutor(1) as pool:
+        c.create("t", partitions=12)
+        for _ in range(10):
+            leaders = pool.submit(c.weir, "leaders", "move", "--from", "1", check=False)
+            c.weir("brokers", "drain", "1")
+            leaders.result()
+            wait_for(lambda: not reassignments(c), 60, "the end of the moves")
+            expect_eq([b["replicas"] for b in c.json("brokers", "list")["items"] if b["id"] == 1], [0], "the drained broker's replicas")
+            said = c.weir("brokers", "undrain", "1").stderr
+            expect("is drained" not in said, said)
 
 
 @test
@@ -216,6 +235,24 @@ def compact_follows_a_replica_to_its_new_broker():
         expect_eq(sorted((r["broker"], r["result"]) for r in rows), [(1, "compacted"), (3, "compacted")], "the results")
         expect_eq(running.returncode, 0, "the exit code")
         expect(b"outdated" not in c.log_bytes(3, "t"), "the new replica has outdated values")
+
+
+@test
+def compact_reaches_the_last_record_after_a_move_between_directories():
+    with Cluster(2, {"log.cleaner.backoff.ms": 3600000}) as c:
+        dirs = logdirs.two_dirs(c)[1]
+        write_one_key(c)
+        c.weir("configs", "set", "brokers/", f"{DIRS_RATE}=1")
+        target, = (d for d in dirs if not logdirs.hosted(c, 1, d, "t", 0))
+        expect_eq(logdirs.move(c, 1, target, "t", [0]), {0: 0}, "the move")
+        with ThreadPoolExecutor(1) as pool:
+            compaction = pool.submit(c.weir, "topics", "compact", "t")
+            wait_for(lambda: any(r["broker"] == 1 and r["next_in_ms"] == 0 for r in c.json("topics", "compaction", "t")["items"]),
+                     30, "the request to wait for the move")
+            c.weir("configs", "unset", "brokers/", DIRS_RATE)
+            compaction.result()
+        expect(logdirs.hosted(c, 1, target, "t", 0), "the replica has not moved")
+        expect_eq(values(c, "t"), [b"latest"], "the records")
 
 
 @test

@@ -145,6 +145,8 @@ static void describe(struct cli *cli, const struct view *v, const struct image_t
 		if (at->hw >= 0)
 			printf("start %" PRId64 "   high watermark %" PRId64 "\n", at->start,
 			       at->hw);
+		else if (p->leader >= 0 && p->isr.n < census_min_isr(v->image, t))
+			puts("offsets unknown: a new leader may wait for min.insync.replicas");
 		else
 			puts("offsets unknown: no leader responded");
 	}

@@ -238,6 +238,7 @@ int cmd_brokers_undrain(struct cli *cli)
 
 	if (!code && !(code = check_undrain(cli, &v, &id)) && !(code = remember(cli, id, false))) {
 		plan_fill(cli, v.image, id, &plan);
+		plan.is_undrain = true;
 		if (plan.n == 0)
 			note_absent_brokers(v.image);
 		code = carry_out(cli, &v, &plan, false);
@@ -597,6 +598,7 @@ static int cmd_replicas_status(struct cli *cli)
 	out_end(&o);
 	fflush(stdout);
 	plan_warn_of_damage(cli, &v, &moving);
+	plan_warn_of_throttled_outage(v.image, &moving);
 out:
 	view_fini(&v);
 	return code;

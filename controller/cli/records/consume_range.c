@@ -106,7 +106,7 @@ static int fail_lookup(struct consume *c, bool is_group, rd_kafka_resp_err_t e,
 	if (record_client_is_transient(e))
 		return cli_fail(c->cli, CLI_UNREACHABLE,
 				"a partition's leader did not report its offsets within --timeout "
-				"(%s); see weir topics find --offline, and read the other "
+				"(%s); see weir cluster health, and read the other "
 				"partitions with --partition",
 				rd_kafka_err2str(e));
 	return failed ? rdkafka_fail(c->cli, e, "list the offsets of %s-%d", failed->topic,

@@ -96,6 +96,33 @@ bool plan_warn_of_damage(struct cli *cli, const struct view *v, const struct pla
 	return has_warned;
 }
 
+static bool is_outage_throttled(const struct image *im, const struct plan_item *item)
+{
+	const struct image_topic *t = image_topic_named(im, item->topic);
+	const struct image_partition *p = image_partition(t, item->partition);
+	struct image_ids copying = image_ids_without(&p->adding, &p->isr);
+	struct str list = image_topic_config(t, STR("follower.replication.throttled.replicas"));
+
+	return p->leader >= 0 && p->isr.n < census_min_isr(im, t) && copying.n > 0 &&
+	       topic_conf_throttles(list, item->partition, copying.v[0]);
+}
+
+void plan_warn_of_throttled_outage(const struct image *im, const struct plan *running)
+{
+	const struct plan_item *first = NULL;
+	int n = 0;
+
+	for (const struct plan_item *item = running->v; item < running->v + running->n; item++)
+		if (is_outage_throttled(im, item) && n++ == 0)
+			first = item;
+	if (first)
+		fprintf(stderr,
+			"warning: %d partition(s), such as %.*s-%d, refuse acks=all writes until "
+			"more replicas are in sync, and their copies are throttled. To hurry, "
+			"repeat the move with a higher --throttle\n",
+			n, (int)first->topic.n, first->topic.at, first->partition);
+}
+
 void plan_warn_of_stalls(const struct image *im, const struct plan *plan)
 {
 	warn_of_refused_writes(im, plan);
