@@ -375,7 +375,9 @@ void bench_report_print(const struct bench_cluster *c, const struct bench_option
 	}
 	print_load(c, o, r);
 	printf("%-13s", "Throughput");
-	if (is_too_short(r))
+	if (r->records == 0 && r->errors > 0)
+		printf("unknown: no request succeeded");
+	else if (is_too_short(r))
 		printf("unknown: the run was too short");
 	else
 		printf("%.0f records/s, %.1f MB/s", per_second(r->records, r->elapsed_us),

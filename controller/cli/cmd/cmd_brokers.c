@@ -446,7 +446,8 @@ const struct cmd brokers_commands[] = {
 	  .run = cmd_brokers_unfence, .flags = { FLAG_DRY_RUN } },
 	{ "brokers unregister", "ID", 1, 1,
 	  "remove the registration of a broker that will not return",
-	  "The command refuses while the broker is up or has replicas assigned to it.",
+	  "The command refuses while the broker is up or has replicas assigned to it. It cannot\n"
+	  "see the broker's trash, which may have the records that an unclean election gave up.",
 	  "weir brokers unregister 3 --yes", .json = "BrokerChange{id:int result:str}",
 	  .complete = COMPLETE_BROKERS, .run = cmd_brokers_unregister,
 	  .sight = VISIBILITY_ALL | VISIBILITY_PLANS,
