@@ -56,3 +56,5 @@ mutant a_copy_keeps_its_recovery_points broker/shard/dirs/dirs.c \
 by scene/a_leader_gives_way_to_an_epoch_that_it_never_saw
 mutant a_follower_of_a_later_epoch_just_truncates broker/core/partition/divergence.c \
 	's/return shared < latest \? shared : -1/return shared < 0 ? shared : -1/'
+mutant a_killed_leader_commits_its_whole_log broker/core/partition/divergence.c \
+	's/\t +i64_min\(f->checkpointed_high_watermark, (f->replica->log_end)\)\)/f->checkpointed_high_watermark > 0 ? $1 : 0)/'
