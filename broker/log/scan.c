@@ -233,7 +233,7 @@ static enum err write_again(struct scan *sc, struct segment *s, int64_t at, int6
 static enum err check_copy_continues(struct scan *sc, struct segment *s, bool *follows)
 {
 	const struct plog_options *o = sc->options;
-	int32_t saved = o->find_saved_epoch(o->arg, s->base);
+	int32_t saved;
 	struct batch first = { 0 };
 	bool good = false;
 	enum err e = segment_open(&sc->l->home, s);
@@ -242,7 +242,9 @@ static enum err check_copy_continues(struct scan *sc, struct segment *s, bool *f
 	if (e == ERR_OK)
 		e = scan_check_batch(sc, s, 0, &first, &good);
 	segment_close(s);
-	*follows = !good || saved < 0 || first.leader_epoch <= i32_max(saved, sc->epoch);
+	/* Compaction may have removed the batches between the segment's base and this one. */
+	saved = good ? o->find_saved_epoch(o->arg, first.base_offset) : -1;
+	*follows = saved < 0 || first.leader_epoch <= i32_max(saved, sc->epoch);
 	return e;
 }
 

@@ -58,3 +58,6 @@ mutant a_follower_of_a_later_epoch_just_truncates broker/core/partition/divergen
 	's/return shared < latest \? shared : -1/return shared < 0 ? shared : -1/'
 mutant a_killed_leader_commits_its_whole_log broker/core/partition/divergence.c \
 	's/\t +i64_min\(f->checkpointed_high_watermark, (f->replica->log_end)\)\)/f->checkpointed_high_watermark > 0 ? $1 : 0)/'
+by schedule/a_copy_of_a_compacted_log_keeps_its_segments
+mutant a_hole_at_a_segments_base_passes_for_a_mixed_copy broker/log/scan.c \
+	's/o->arg, first\.base_offset\)/o->arg, s->base)/'
