@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 """moved_replicas.py - no reassignment or cancel deletes the only copy of acknowledged records."""
+import json
 import os
 import sys
 from contextlib import contextmanager
+from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, read_all, send_ok, values
@@ -215,6 +217,78 @@ def committed_records_stay_readable_after_a_kill_while_too_few_replicas_are_in_s
                 wait_for(lambda c=c: elect_unclean(c) == 2, 30, "the unclean election")
             c.wait_isr("t", [2 if is_unclean else 1])
             expect_eq(values(c, "t"), [b"a", b"b"], f"the records (unclean: {is_unclean})")
+
+
+def read_table(c):
+    return {m.key(): m.value() for m in read_all(c, "t")}
+
+
+def hand_leadership_to(c, broker, isr):
+    c.wait_isr("t", isr)
+    c.weir("leaders", "elect", "t-0", "--to", str(broker))
+
+
+@test
+def values_that_compaction_removed_for_lost_ones_are_fetched_again():
+    with Cluster(2) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact")
+        p = producer(c)
+        send_ok(p, "t", b"shared", key=b"a")
+        send_ok(p, "t", b"last", key=b"b")
+        c.kill(2)
+        c.wait_isr("t", [1])
+        send_ok(p, "t", b"lost", key=b"a")
+        c.weir("topics", "compact", "t", check=False)    # broker 2 is down
+        expect_eq(values(c, "t"), [b"last", b"lost"], "the compacted log")
+        c.kill(1)
+        elect_broker_2(c)
+        c.restart(1)
+        hand_leadership_to(c, 1, [1, 2])
+        expect_eq(read_table(c), {b"a": b"shared", b"b": b"last", b"c": b"other"}, "the table on the former leader")
+        expect_eq(dict(restore_truncated(c, 1)), {b"a": b"lost", b"b": b"last"}, "the table in the trash")
+
+
+@test
+def a_half_copied_compacted_log_is_fetched_again_after_a_loss():
+    """Broker 3 ends below the new leader, so it truncates nothing."""
+    with Cluster() as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact")
+        p = producer(c)
+        for key in range(60):
+            send_ok(p, "t", os.urandom(50000), key=b"%d" % key)
+            if key == 0:
+                send_ok(p, "t", b"old", key=b"a")
+        table = read_table(c)
+        c.kill(2)
+        c.wait_isr("t", [1])
+        send_ok(p, "t", b"lost", key=b"a")
+        c.weir("topics", "compact", "t", check=False)
+        plan = Path(c.dir, "plan.json")
+        plan.write_text(json.dumps({"partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2, 3]}]}))
+        c.weir("replicas", "reassign", "--plan", str(plan), "--throttle", "100kB/s", "--no-wait")
+        wait_for(lambda: os.path.isdir(f"{c.nodes[3]['dir']}/data/t-0") and len(c.log_bytes(3, "t")) > 100000, 30, "a part of the copy")
+        c.kill(1)
+        elect_broker_2(c)
+        c.weir("configs", "set", "topics/t", "follower.replication.throttled.replicas=", "leader.replication.throttled.replicas=")
+        c.restart(1)
+        hand_leadership_to(c, 3, [1, 2, 3])
+        expect(read_table(c) == {**table, b"c": b"other"}, f"missing keys: {set(table) - set(read_table(c))}")
+
+
+@test
+def a_truncation_below_the_log_start_leaves_trimmed_records_in_the_trash():
+    with Cluster(2) as c:
+        p = write_past_broker_2(c)
+        send_ok(p, "t", b"last")
+        c.weir("topics", "trim", "t", "--before", "2", "--yes", check=False)
+        trimmed, = wait_for(lambda: c.json("trash", "list", check=False)["items"], 30, "the trim's entry")
+        c.kill(1)
+        elect_broker_2(c)
+        c.restart(1)
+        hand_leadership_to(c, 1, [1, 2])
+        expect_eq(values(c, "t"), [b"shared", b"other"], "the records")
+        c.weir("trash", "restore", trimmed["id"], "--as", "saved")
+        expect_eq(values(c, "saved"), [b"shared", b"only"], "the trimmed records")
 
 
 @test

@@ -16,6 +16,7 @@ static const struct discard_row {
 	[DISCARD_BEHIND_LEADER] = { "behind the leader's log start", 0, EVIDENCE_LEADER_LOG_START },
 	[DISCARD_MISSED_TOMBSTONES] = { "older than removed tombstones", 0,
 					EVIDENCE_COMMITTED_COPY },
+	[DISCARD_OVERCOMPACTED] = { "compacted before a loss", 0, EVIDENCE_UNCLEAN_ELECTION },
 	[DISCARD_LOST_START] = { "lacks its oldest segments", 0, EVIDENCE_COMMITTED_COPY },
 	[DISCARD_MIRROR_ORDER] = { "set aside to follow the source", 0, EVIDENCE_OPERATOR_ORDER },
 	[DISCARD_TRIMMED] = { "trimmed", 0, EVIDENCE_OPERATOR_ORDER },

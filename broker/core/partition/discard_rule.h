@@ -18,6 +18,7 @@ enum discard_reason {
 	DISCARD_DIVERGED,          /* the leader's log differs from here on */
 	DISCARD_BEHIND_LEADER,     /* the log ends below the leader's log start */
 	DISCARD_MISSED_TOMBSTONES, /* the log is older than tombstones that the leader removed */
+	DISCARD_OVERCOMPACTED,     /* compaction removed records for newer ones that are lost */
 	DISCARD_LOST_START,        /* a follower whose oldest segments were removed by hand */
 	DISCARD_MIRROR_ORDER,      /* any replica: an operator truncates a mirrored log */
 	/* the start of a log */

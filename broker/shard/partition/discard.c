@@ -136,7 +136,7 @@ static Weir__TrashReason get_trash_reason(struct discard d)
 		return WEIR__TRASH_REASON__TRASH_TRIMMED;
 	if (d.reason == DISCARD_DIVERGED || d.reason == DISCARD_MISSED_TOMBSTONES ||
 	    d.reason == DISCARD_MIRROR_ORDER || d.reason == DISCARD_BEHIND_REMOTE ||
-	    d.reason == DISCARD_LOST_START)
+	    d.reason == DISCARD_LOST_START || d.reason == DISCARD_OVERCOMPACTED)
 		return WEIR__TRASH_REASON__TRASH_TRUNCATED;
 	return WEIR__TRASH_REASON__TRASH_LEADER_LOG_START;
 }
@@ -498,18 +498,27 @@ static enum err cut_as_ordered(struct discard_cut *c, struct plog *log)
 	return e ? e : truncation_append(c->truncation, log, &c->batch);
 }
 
+/* The trash shares the files of trimmed records, so a cut below the log start must not shorten
+ * them. */
+static enum err cut_end(struct discard_cut *c, struct plog *log)
+{
+	int64_t from = c->trash ? find_batch_start(log, c->offset) : c->offset;
+
+	if (c->trash)
+		trash_put_records(c->trash, log, from, c->old_end);
+	if (c->trash && from < c->old_start)
+		return partition_restart(c->truncation, log, from);
+	return partition_truncate(c->truncation, log, find_gap_start(log, c->offset));
+}
+
 enum err discard_run_cut(struct discard_cut *c, struct plog *log)
 {
 	enum err e;
 
 	if (c->kind == CUT_ORDERED)
 		return cut_as_ordered(c, log);
-	if (c->kind == CUT_END) {
-		if (c->trash)
-			trash_put_records(c->trash, log, find_batch_start(log, c->offset),
-					  c->old_end);
-		return partition_truncate(c->truncation, log, find_gap_start(log, c->offset));
-	}
+	if (c->kind == CUT_END)
+		return cut_end(c, log);
 	trash_log_start(c->trash, log, c->old_end, c->routine_before_ms);
 	e = partition_restart(c->truncation, log, c->offset);
 	return e || !c->batch.at ? e : truncation_append(c->truncation, log, &c->batch);

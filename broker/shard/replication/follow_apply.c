@@ -54,6 +54,7 @@ static bool take_batch(struct partition *, struct piece *, const struct batch *)
 static enum err write_piece(struct partition *, struct piece *);
 
 static const struct discard behind_leader = { DISCARD_BEHIND_LEADER, EVIDENCE_LEADER_LOG_START };
+static const struct discard overcompacted = { DISCARD_OVERCOMPACTED, EVIDENCE_UNCLEAN_ELECTION };
 
 /* The other side of reconcile_skips_records.  A log that has an epoch was emptied by retention, and
  * the response is to a second fetch from its old end. */
@@ -108,6 +109,8 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 			return fetch_anew(p, r);
 		p->reconcile.tombstones_removed_to = r->tombstones_removed_to;
 	}
+	if (reconcile_continues_compacted(p, r->records.at, r->records.n))
+		return restart_log(p, r->log_start_offset, overcompacted, NULL);
 	/* Without its records the response still tells the log start, which frees space.  A leader
 	 * that has not heard of the full disk yet is told at once. */
 	if (r->records.n > 0 && !space_admits_fetched(p, r->uses_reserve))
@@ -250,8 +253,11 @@ static void end_truncation(struct discard_cut *c, enum err e)
 static enum follow_verdict truncate_at(struct partition *p, int64_t to, int64_t leader_start,
 				       int64_t leader_high_watermark)
 {
-	struct follower_cut *f = mem_alloc(sizeof(*f));
+	struct follower_cut *f;
 
+	if (leader_start >= 0 && reconcile_truncates_compacted(p, to))
+		return restart_log(p, leader_start, overcompacted, NULL);
+	f = mem_alloc(sizeof(*f));
 	f->cut = (struct discard_cut){
 		.kind = CUT_END, .offset = to, .prepare = gather_evidence, .done = end_truncation
 	};

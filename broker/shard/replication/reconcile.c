@@ -2,6 +2,7 @@
 #include "broker/shard/replication/reconcile.h"
 
 #include "broker/core/partition/divergence.h"
+#include "broker/log/holes.h"
 #include "broker/shard/base/ctl.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/base/shard.h"
@@ -205,6 +206,30 @@ bool reconcile_is_in_conflict(const struct partition *p)
 bool reconcile_is_in_elr(const struct partition *p)
 {
 	return image_ids_has(&gather_facts(p).metadata->elr, p->replica.self);
+}
+
+bool reconcile_truncates_compacted(const struct partition *p, int64_t offset)
+{
+	struct divergence_facts f = gather_facts(p);
+
+	return plog_was_compacted(p->log) && offset < p->replica.log_end &&
+	       divergence_evidence(&f, offset) == EVIDENCE_UNCLEAN_ELECTION &&
+	       divergence_may_be_overcompacted(&f, epoch_cache_at(&p->epochs, offset));
+}
+
+/* Only the first records after a loss are judged: what follows them is the new leader's. */
+bool reconcile_continues_compacted(struct partition *p, const uint8_t *records, int64_t n)
+{
+	struct divergence_facts f = gather_facts(p);
+	struct batch first;
+
+	if (p->reconcile.compared_loss_epoch == f.metadata->loss_epoch || n <= 0 ||
+	    batch_view(&first, records, n) != BATCH_OK)
+		return false;
+	if (plog_was_compacted(p->log) && divergence_may_be_overcompacted(&f, first.leader_epoch))
+		return true;
+	p->reconcile.compared_loss_epoch = f.metadata->loss_epoch;
+	return false;
 }
 
 bool reconcile_missed_tombstones(const struct partition *p, int64_t leaders)

@@ -18,6 +18,9 @@ void reconcile_report_refusal(struct partition *, int64_t offset, int64_t leader
 			      int64_t leader_high_watermark);
 /* Follower: must it fetch its log anew?  The argument is the leader's tombstones_removed_to. */
 bool reconcile_missed_tombstones(const struct partition *, int64_t leaders);
+/* The same, before it truncates at `offset`; and before it appends the leader's `records`. */
+bool reconcile_truncates_compacted(const struct partition *, int64_t offset);
+bool reconcile_continues_compacted(struct partition *, const uint8_t *records, int64_t n);
 /* The same.  is_ineligible: the leader says so of this replica, whose own metadata may be late. */
 bool reconcile_has_uncompared_tail(const struct partition *, int64_t leader_start,
 				   bool is_ineligible);
