@@ -383,6 +383,25 @@ def runs_survive_a_kill_and_a_leader_change():
 
 
 @test
+def a_restore_leaves_alone_what_others_change_meanwhile():
+    with tempfile.TemporaryDirectory() as d, cluster() as c:
+        c.create("t", rf=1, retention_ms=DAY_MS)
+        write(c, "t", ["a"])
+        backup(c, "create", d)
+        with Stepped(c, "WeirAppend", 2, "restore", d, "t", "--as", "copy") as run:
+            c.weir("configs", "set", "topics/copy", f"retention.ms={90 * DAY_MS}", "--yes")
+            expect_eq(c.weir("topics", "clone", "copy", "clone", check=False).returncode, 6, "exit code of a clone")
+            run.finish()
+        expect(str(90 * DAY_MS) in c.weir("configs", "get", "topics/copy", "retention.ms").stdout, "the operator's retention is gone")
+        expect_eq(send_ok(producer(c), "copy", "next"), 1, "the next offset")
+        with Stepped(c, "WeirAppend", 2, "restore", d, "t", "--as", "replaced") as run:
+            c.weir("topics", "delete", "replaced", "--yes")
+            c.create("replaced", rf=1, retention_ms=-1)
+            run.finish(1)
+        expect(str(DAY_MS) not in c.weir("configs", "get", "topics/replaced", "retention.ms").stdout, "the new topic has the backup's retention")
+
+
+@test
 def damage_is_named_and_never_restored():
     def flip(path, at):
         with open(path, "r+b") as f:

@@ -346,6 +346,26 @@ static int create_topics(struct restore_run *r)
 	return code;
 }
 
+/* A copy takes long enough for others to replace a topic, or to finish the same restore. */
+static int recheck_targets(struct restore_run *r)
+{
+	int code = backup_cluster_reload(&r->cluster);
+
+	for (struct restore_target *t = r->targets; !code && t < r->targets + r->n_targets; t++) {
+		const struct image_topic *topic =
+			image_topic_named(r->cluster.view.image, str_of(t->name));
+
+		if (t->state == TARGET_DONE)
+			continue;
+		if (!topic || !uuid_eq(topic->id, t->tasks[0].task.topic_id))
+			code = cli_fail(r->cli, CLI_FAILED,
+					"topic %s was deleted during the restore", t->name);
+		else if (!restore_is_running(image_topic_config(topic, STR(RESTORE_CONFIG))))
+			t->state = TARGET_DONE;
+	}
+	return code;
+}
+
 static int fill_topics(struct restore_run *r)
 {
 	int code = backup_cluster_reload(&r->cluster);
@@ -361,12 +381,53 @@ static int fill_topics(struct restore_run *r)
 			backup_cluster_add(&r->cluster, &t->tasks[k].task);
 		}
 	}
-	return code ? code : backup_append_all(&r->cluster, &r->dir);
+	if (code || (code = backup_append_all(&r->cluster, &r->dir)))
+		return code;
+	return recheck_targets(r);
+}
+
+/* The value with which the restore created the topic; NULL: none. */
+static const char *find_first_value(const struct restore_target *t, const char *name)
+{
+	const char *held = backup_config_value(t->held.v, t->held.n, name);
+
+	for (size_t i = 0; !held && i < ARRAY_LEN(held_configs); i++)
+		if (strcmp(held_configs[i].name, name) == 0)
+			held = held_configs[i].value;
+	return held ? held : backup_config_value(t->source->configs, t->source->n_configs, name);
+}
+
+/* Returns the value that an operator has set since; or a null string. */
+static struct str find_changed_value(const struct restore_run *r, const struct restore_target *t,
+				     const char *name)
+{
+	const struct image_topic *topic = image_topic_named(r->cluster.view.image, str_of(t->name));
+	struct str now = topic ? image_topic_config(topic, str_of(name)) : (struct str){ 0 };
+
+	return str_eq(now, str_of(find_first_value(t, name))) ? (struct str){ 0 } : now;
+}
+
+static void keep_changed_values(struct restore_run *r, struct restore_target *t,
+				struct config_list *list)
+{
+	for (size_t i = 0; t->state != TARGET_DONE && i < list->n; i++) {
+		const char *name = list->v[i]->name;
+		struct str value = find_changed_value(r, t, name);
+
+		if (str_null(value))
+			continue;
+		set_config(r, list, name, cli_z(r->cli, value));
+		restore_add_note(r, t,
+				 arena_printf(&r->cli->mem,
+					      "%s was set during the restore, and is kept", name));
+	}
 }
 
 static void raise_limit(struct restore_run *r, struct restore_target *t, struct config_list *list,
 			const char *name, int64_t value)
 {
+	if (!str_null(find_changed_value(r, t, name)))
+		return;
 	set_config(r, list, name, text_of_number(r, value));
 	restore_add_note(
 		r, t,
@@ -420,6 +481,7 @@ static struct config_list final_configs(struct restore_run *r, struct restore_ta
 			set_config(r, &list, c->name, c->value);
 	}
 	protect_records(r, t, &list);
+	keep_changed_values(r, t, &list);
 	set_config(r, &list, RESTORE_CONFIG, mark_of(r, t, RESTORE_DONE));
 	return list;
 }
@@ -433,6 +495,8 @@ static int open_topics(struct restore_run *r)
 
 	if (r->n_targets > 0 &&
 	    (code = backup_read_defaults(&r->cluster, r->targets[0].name, &defaults)))
+		return code;
+	if ((code = recheck_targets(r)))
 		return code;
 	for (size_t i = 0; i < r->n_targets; i++)
 		if (r->targets[i].state != TARGET_DONE)

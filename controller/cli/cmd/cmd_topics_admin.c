@@ -1,5 +1,6 @@
 /* cmd_topics_admin.c - weir topics create, delete, alter: changes that the controller decides. */
 #include "common/base/text.h"
+#include "common/meta/restoring.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/config_units.h"
@@ -93,7 +94,7 @@ static void copy_shape(struct cli *cli, const struct image_topic *from, Weir__Cr
 		struct str value = image_topic_lasting_config(from, from->configs[i].name);
 		Weir__Config *c;
 
-		if (str_null(value))
+		if (str_null(value) || str_eq(from->configs[i].name, STR(RESTORE_CONFIG)))
 			continue;
 		c = t->configs[t->n_configs++] = arena_must(&cli->mem, sizeof(*c));
 		weir__config__init(c);
@@ -113,6 +114,12 @@ int cmd_topics_clone(struct cli *cli)
 
 	if (!code)
 		code = view_has_topics(cli, &v, cli->args, 1);
+	if (!code &&
+	    restore_is_running(image_topic_config(image_topic_named(v.image, str_of(cli->args[0])),
+						  STR(RESTORE_CONFIG))))
+		code = cli_fail(cli, CLI_UNSAFE,
+				"topic %s has temporary configs until its restore has finished",
+				cli->args[0]);
 	if (!code)
 		copy_shape(cli, image_topic_named(v.image, str_of(cli->args[0])), &topic);
 	view_fini(&v);
