@@ -59,6 +59,14 @@ def a_new_topic_of_the_same_name_is_left_alone():
 
 
 @test
+def a_config_that_was_set_during_the_prompt_is_left_alone():
+    with Cluster(1) as c:
+        recreate_topic(c)
+        expect_refusal(c, "configs set topics/t retention.ms=1", "t",
+                       lambda: c.weir("configs", "set", "topics/t", "retention.ms=365d"), "retention.ms of t was changed")
+
+
+@test
 def a_new_local_cluster_of_the_same_name_is_left_alone():
     with tempfile.TemporaryDirectory() as top:
         def run(*args):

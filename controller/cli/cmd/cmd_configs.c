@@ -323,7 +323,7 @@ static int confirm_loss(struct cli *cli, const struct view *v, Weir__AlterConfig
 		return code ? code : recheck_config_loss(cli, changes, loss);
 	}
 	code = confirm(cli, "delete records of", name, NULL);
-	return code ? code : recheck_topics(cli, METADATA_FOR_CHANGE, v, &name, 1);
+	return code ? code : recheck_topic_configs(cli, v, changes);
 }
 
 static int apply_changes(struct cli *cli, struct view *v, const struct config_resource *r,

@@ -79,6 +79,29 @@ int recheck_offsets(struct cli *cli, const struct view *shown, const struct grou
 	return code;
 }
 
+int recheck_topic_configs(struct cli *cli, const struct view *shown,
+			  const Weir__AlterConfigsResource *changes)
+{
+	const char *name = changes->name;
+	const struct image_topic *was = image_topic_named(shown->image, str_of(name)), *is;
+	struct view now;
+	int code = recheck_topics(cli, METADATA_FOR_CHANGE, shown, &name, 1);
+
+	if (code || cli_switch(cli, "yes") || (code = view_load_for_change(cli, &now)))
+		return code;
+	is = image_topic_named(now.image, str_of(name));
+	for (size_t i = 0; !code && was && is && i < changes->n_configs; i++) {
+		struct str key = str_of(changes->configs[i]->name);
+
+		if (!str_eq(image_topic_config(was, key), image_topic_config(is, key)))
+			code = recheck_refuse(
+				cli,
+				arena_printf(&cli->mem, "%s of %s was changed", key.at, name).at);
+	}
+	view_fini(&now);
+	return code;
+}
+
 static bool has_topic(const struct config_loss *loss, struct str topic)
 {
 	for (int32_t i = 0; i < loss->n; i++)

@@ -14,6 +14,9 @@ must_check int recheck_topics(struct cli *, enum metadata_need, const struct vie
  * its plan's partitions. */
 must_check int recheck_offsets(struct cli *, const struct view *shown, const struct group_look *,
 			       const struct offset_plan *, int n);
+/* The topic must be the same, and so must its values of the configs that are to change. */
+must_check int recheck_topic_configs(struct cli *, const struct view *shown,
+				     const Weir__AlterConfigsResource *);
 /* No further topic may lose records. */
 must_check int recheck_config_loss(struct cli *, const Weir__AlterConfigsResource *,
 				   const struct config_loss *shown);
