@@ -13,9 +13,12 @@
 #include "controller/cli/client/profile.h"
 #include "controller/cli/client/profile_store.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #define LOOK_EVERY_MS 10
@@ -222,24 +225,57 @@ static int wait_one_controller(struct local *l, const struct local_node *n, stru
 	return CLI_OK;
 }
 
-int cmd_local_restart(struct cli *cli)
+static int restart_node(struct local *l, struct local_node *n)
 {
+	struct cli *cli = l->cli;
 	int64_t began_ms = cli_now_ms(), deadline_ms = began_ms + cli->timeout_ms;
 	struct before before = { 0 };
-	struct local_node *n;
-	struct local l;
-	int code = local_choose(cli, &l, &n);
+	int code;
 
-	if (code || (code = local_enter(&l)) ||
-	    (n->is_broker && (code = remember_brokers(&l, n, &before, deadline_ms))) ||
-	    (code = end(&l, n, deadline_ms)) || (code = local_start(&l, n)))
+	if ((n->is_broker && (code = remember_brokers(l, n, &before, deadline_ms))) ||
+	    (code = end(l, n, deadline_ms)) || (code = local_start(l, n)))
 		return code;
-	before.started[n - l.nodes] = true;
+	before.started[n - l->nodes] = true;
 	deadline_ms = cli_now_ms() + cli->timeout_ms; /* the stop may have used up the first */
-	code = n->is_broker ? wait_brokers(&l, &before, deadline_ms)
-			    : wait_one_controller(&l, n, &before, deadline_ms);
+	code = n->is_broker ? wait_brokers(l, &before, deadline_ms)
+			    : wait_one_controller(l, n, &before, deadline_ms);
 	if (!code)
 		local_tell(cli, "started", n, cli_now_ms() - began_ms);
+	return code;
+}
+
+/* A file system without locks is no reason to refuse. */
+static int wait_for_lock(struct cli *cli, int fd, const struct local_node *n)
+{
+	int64_t deadline_ms = cli_now_ms() + cli->timeout_ms;
+
+	while (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+		if (cli_now_ms() >= deadline_ms)
+			return cli_fail(cli, CLI_UNREACHABLE,
+					"another command is still restarting %s %d", n->role,
+					n->id);
+		cli_sleep_ms(LOOK_EVERY_MS);
+	}
+	return CLI_OK;
+}
+
+/* Two restarts of one node take turns: both would start a process, and the pid file could name the
+ * one that fails. */
+int cmd_local_restart(struct cli *cli)
+{
+	struct local_node *n;
+	struct local l;
+	int lock, code = local_choose(cli, &l, &n);
+
+	if (code || (code = local_enter(&l)))
+		return code;
+	lock = open(n->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (lock < 0)
+		return cli_fail(cli, CLI_FAILED, "%s: %s", n->dir, strerror(errno));
+	code = wait_for_lock(cli, lock, n);
+	local_look(&l);
+	code = code ? code : restart_node(&l, n);
+	close(lock);
 	return code;
 }
 
