@@ -22,6 +22,7 @@
 #include "common/meta/replica_dirs.h"
 #include "common/meta/config/retention_conf.h"
 #include "controller/core/ctl_dirs.h"
+#include "common/meta/health/stop_harm.h"
 #include "controller/core/decide.h"
 
 #define OUTDATED_DIRS_MAX 32 /* the bits of outdated_dirs */
@@ -350,6 +351,20 @@ void decide_unregister(struct ctl_result *r, const struct ctl_cmd *cmd)
 	emit(r, WEIR__METADATA_RECORD__BODY_BROKER_REMOVE)->broker_remove = m;
 }
 
+/* The command has checked this too, but another one may have come between. */
+static bool refuse_harm(struct ctl_result *r, int32_t broker)
+{
+	struct stop_harm h = stop_harm_count(r->ctl->image, broker);
+
+	if (h.below + h.offline == 0)
+		return false;
+	refuse(r, KERR_NOT_ENOUGH_REPLICAS,
+	       "the cluster has just changed: without broker %d, %d partitions would have no "
+	       "leader, and %d too few replicas in sync",
+	       broker, h.offline, h.below);
+	return true;
+}
+
 /* Fenced like one that is gone, but no heartbeat and no new process of it ends that.  Let in again,
  * it is unfenced by its next heartbeat.  Nothing is lost by it, so nobody is elected uncleanly. */
 void decide_hold(struct ctl_result *r, const struct ctl_cmd *cmd)
@@ -364,7 +379,7 @@ void decide_hold(struct ctl_result *r, const struct ctl_cmd *cmd)
 		       cmd->hold->id);
 		return;
 	}
-	if (b->is_held == held)
+	if (b->is_held == held || (held && cmd->hold->must_be_safe && refuse_harm(r, b->id)))
 		return;
 	if (held && !b->is_fenced)
 		leave_everything(r, &(struct leaving){ b, ELECT_ONLINE, false, false, why });

@@ -11,7 +11,7 @@
 #include "controller/core/decide.h"
 
 static struct kerr_why reassign_one(struct ctl_result *, const Weir__ReassignPartition *,
-				    bool may_change_rf);
+				    bool may_change_rf, bool avoids_drained);
 static struct kerr_why change(struct ctl_result *, struct election *, const Weir__BrokerIds *,
 			      bool may_change_rf);
 static struct kerr_why cancel(struct ctl_result *, struct election *);
@@ -36,7 +36,8 @@ void decide_reassign(struct ctl_result *r, const struct ctl_cmd *cmd)
 	out->partitions = arena_must(r->arena, m->n_partitions * sizeof(*out->partitions) + 1);
 	for (size_t i = 0; i < m->n_partitions; i++) {
 		Weir__ReassignResult *one = arena_must(r->arena, sizeof(*one));
-		struct kerr_why w = reassign_one(r, m->partitions[i], may_change_rf);
+		struct kerr_why w =
+			reassign_one(r, m->partitions[i], may_change_rf, m->avoids_drained);
 
 		*one = (Weir__ReassignResult)WEIR__REASSIGN_RESULT__INIT;
 		one->topic = zdup(r, str_of(m->partitions[i]->topic));
@@ -68,8 +69,22 @@ static bool is_outdated(const Weir__ReassignPartition *m, const struct image_par
 	       !has_brokers(&targets, m->planned_from) && !has_brokers(&targets, m->replicas);
 }
 
+static bool adds_to_drained(const struct image *im, const Weir__ReassignPartition *m,
+			    const struct image_partition *p)
+{
+	struct image_ids targets = image_targets(p);
+
+	for (size_t i = 0; m->replicas != NULL && i < m->replicas->n_id; i++) {
+		const struct image_broker *b = image_broker(im, m->replicas->id[i]);
+
+		if (b != NULL && b->is_drained && !image_ids_has(&targets, b->id))
+			return true;
+	}
+	return false;
+}
+
 static struct kerr_why reassign_one(struct ctl_result *r, const Weir__ReassignPartition *m,
-				    bool may_change_rf)
+				    bool may_change_rf, bool avoids_drained)
 {
 	const struct image *im = view(r);
 	const struct image_topic *t = image_topic_named(im, str_of(m->topic));
@@ -82,6 +97,10 @@ static struct kerr_why reassign_one(struct ctl_result *r, const Weir__ReassignPa
 		return because(r, KERR_REASSIGNMENT_IN_PROGRESS,
 			       "The replicas were changed after this move was planned; run the "
 			       "command again.");
+	if (avoids_drained && adds_to_drained(im, m, image_partition(t, m->partition)))
+		return because(
+			r, KERR_INVALID_REPLICA_ASSIGNMENT,
+			"A target was drained after this move was planned; run the command again.");
 	e = election_of(r, im, t, m->partition);
 	return m->replicas != NULL ? change(r, &e, m->replicas, may_change_rf) : cancel(r, &e);
 }

@@ -146,6 +146,39 @@ def a_move_of_leaders_does_not_undo_a_drain_that_starts_with_it():
 
 
 @test
+def a_drain_fails_if_its_broker_gets_a_replica_meanwhile():
+    with Cluster() as c, ThreadPoolExecutor(1) as pool:
+        c.create("t", [[1, 2]])
+        fill(c, "t")
+        drain = pool.submit(c.weir, "brokers", "drain", "2", "--throttle", "1kB/s", check=False)
+        wait_for(lambda: reassignments(c), 30, "the move")
+        c.create("late", [[2]])
+        c.weir("configs", "set", "topics/t", "follower.replication.throttled.replicas=", "leader.replication.throttled.replicas=")
+        done = drain.result()
+        expect(done.returncode == 4 and "1 new replica" in done.stderr, f"{done}")
+
+
+@test
+def of_two_simultaneous_fences_only_one_passes_the_check():
+    with Cluster() as c, ThreadPoolExecutor(2) as pool:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=2)
+        for _ in range(5):
+            list(pool.map(lambda broker: c.weir("brokers", "fence", broker, check=False), "12"))
+            expect(len(c.partition("t")["isr"]) >= 2, "both brokers were fenced")
+            for broker in "12":
+                c.weir("brokers", "unfence", broker)
+            c.wait_isr("t", [1, 2, 3])
+
+
+@test
+def simultaneous_restarts_of_a_local_node_take_turns():
+    with Cluster(1) as c, ThreadPoolExecutor(3) as pool:
+        list(pool.map(lambda _: c.weir("local", "restart", "1", timeout=120), range(3)))
+        c.refresh()
+        expect(c.nodes[1]["pid"], "the broker's process is not known")
+
+
+@test
 def misspelt_names_are_not_ignored_silently():
     with Cluster(1) as c:
         c.create("t", [[1]])

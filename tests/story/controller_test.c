@@ -120,6 +120,7 @@ static bool do_hold(struct ctlworld *w, const struct words *x)
 
 	m.id = number(x->v[1], 0);
 	m.held = strcmp(x->v[0], "hold") == 0;
+	m.must_be_safe = has(x, "safely");
 	(void)ctlworld_do(w, &cmd);
 	return true;
 }
@@ -403,6 +404,7 @@ static bool do_reassign(struct ctlworld *w, const struct words *x)
 	}
 	m.has_allow_replication_factor_change = true;
 	m.allow_replication_factor_change = !has(x, "same_rf");
+	m.avoids_drained = has(x, "computed");
 	m.partitions = v;
 	m.n_partitions = 1;
 	m.has_throttle = option(x, "throttle") != NULL;

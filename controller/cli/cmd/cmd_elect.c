@@ -571,10 +571,15 @@ static Weir__ElectResult check_result(const Weir__ElectResult *r, const struct v
 	const struct image_partition *wanted = order ? find(order, r) : NULL;
 	Weir__ElectResult checked = *r;
 
-	if (r->code == KERR_NONE && wanted && is && is->leader != wanted->replicas.v[0]) {
+	if (!wanted || !is || is->leader == wanted->replicas.v[0])
+		return checked;
+	if (r->code == KERR_NONE) {
 		checked.code = KERR_PREFERRED_LEADER_NOT_AVAILABLE;
 		checked.message =
 			(char *)(uintptr_t)"The elected replica has lost the leadership again.";
+	} else if (r->code == KERR_ELECTION_NOT_NEEDED) {
+		checked.code = KERR_PREFERRED_LEADER_NOT_AVAILABLE;
+		checked.message = (char *)(uintptr_t)"The preferred replica was changed meanwhile.";
 	}
 	return checked;
 }

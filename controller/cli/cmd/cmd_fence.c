@@ -41,7 +41,7 @@ static int look(struct change *c, const struct view *v)
 
 static int check_harm(const struct change *c, const struct view *v)
 {
-	struct restart_harm h = restart_harm(v, c->id);
+	struct stop_harm h = stop_harm_count(v->image, c->id);
 	const char *gap = restart_find_doubt(c->cli, v, c->id);
 
 	if (!c->held || cli_switch(c->cli, "allow-unavailable") ||
@@ -91,6 +91,8 @@ static int ask(const struct change *c)
 
 	hold.id = c->id;
 	hold.held = c->held;
+	hold.has_must_be_safe = true;
+	hold.must_be_safe = !cli_switch(c->cli, "allow-unavailable");
 	request.body_case = WEIR__REQUEST__BODY_HOLD_BROKER;
 	request.hold_broker = &hold;
 	return link_call(c->cli, &request, c->held ? "fence the broker" : "unfence the broker",

@@ -160,7 +160,7 @@ static int drain(struct cli *cli, const char *text)
 	view_fini(&v);
 	if (code || (code = remember(cli, id, true)) || (code = view_load_for_change(cli, &v)))
 		return code;
-	plan = (struct plan){ 0 };
+	plan = (struct plan){ .kind = PLAN_DRAIN, .broker = id };
 	if (!(code = plan_off(cli, &v, text, &id, &plan)))
 		code = carry_out(cli, &v, &plan, false);
 	view_fini(&v);
@@ -238,7 +238,7 @@ int cmd_brokers_undrain(struct cli *cli)
 
 	if (!code && !(code = check_undrain(cli, &v, &id)) && !(code = remember(cli, id, false))) {
 		plan_fill(cli, v.image, id, &plan);
-		plan.is_undrain = true;
+		plan.kind = PLAN_UNDRAIN;
 		if (plan.n == 0)
 			note_absent_brokers(v.image);
 		code = carry_out(cli, &v, &plan, false);
@@ -444,6 +444,28 @@ static int end_throttle(struct cli *cli, const struct plan *plan)
 	return code;
 }
 
+/* A long drain may be overtaken by a topic that is created or restored on the broker. */
+static int check_drained(struct cli *cli, const struct plan *plan)
+{
+	struct view_walk w;
+	struct view v;
+	int n = 0, code;
+
+	if (plan->kind != PLAN_DRAIN)
+		return CLI_OK;
+	if ((code = view_load_for_change(cli, &v)))
+		return code;
+	view_walk_init(&w, &v, NULL, 0);
+	while (view_walk_partition(&w))
+		n += image_ids_has(&w.partition->replicas, plan->broker);
+	view_fini(&v);
+	return n == 0 ? CLI_OK
+		      : cli_fail(cli, CLI_PARTLY,
+				 "broker %d has got %d new replica(s) during the drain; run the "
+				 "command again",
+				 plan->broker, n);
+}
+
 static int finish(struct cli *cli, const struct plan *plan, int64_t began_ms)
 {
 	int64_t wait_ms, deadline_ms;
@@ -461,7 +483,8 @@ static int finish(struct cli *cli, const struct plan *plan, int64_t began_ms)
 		return CLI_USAGE;
 	deadline_ms = cli_now_ms() + wait_ms;
 	if ((code = wait_for_moves(cli, plan, wait_ms, &n_moved)) ||
-	    (code = end_throttle(cli, plan)) || (code = move_dirs_wait(cli, plan, deadline_ms)))
+	    (code = end_throttle(cli, plan)) || (code = move_dirs_wait(cli, plan, deadline_ms)) ||
+	    (code = check_drained(cli, plan)))
 		return code;
 	if (out_is_for_people(cli))
 		printf("done   %d partition%s in %s\n", n_moved, n_moved == 1 ? "" : "s",

@@ -414,7 +414,8 @@ const struct cmd topics_commands[] = {
 		     FLAG_PURGE } },
 	{ "topics undelete", "TOPIC", 1, 1, "restore a deleted topic from the trash",
 	  "Restores its records, configs and committed offsets. If several deleted topics had\n"
-	  "this name, the latest is restored; use weir trash restore to choose another.",
+	  "this name, the latest that ever had records is restored; use weir trash restore to\n"
+	  "choose another.",
 	  "weir topics undelete orders\nweir topics undelete orders --as orders-old",
 	  .json = JSON_RESTORED, .run = cmd_topics_undelete, .flags = { FLAGS_RESTORE } },
 	{ "topics alter", "TOPIC", 1, 1, "add partitions to a topic",

@@ -1,50 +1,12 @@
 /* restart.c - see restart.h. */
 #include "controller/cli/model/restart.h"
 
-#include "common/meta/demotion.h"
 #include "controller/cli/model/health.h"
 
 enum partition_harm restart_judge_partition(const struct view_walk *w, const int32_t *brokers,
 					    int n)
 {
-	const struct image_partition *p = w->partition;
-	const struct image *im = w->view->image;
-	int32_t needed = i32_min(census_min_isr(im, w->topic), p->replicas.n);
-	int32_t stopped = 0, left = 0, with_space = 0, left_with_space = 0;
-
-	for (int32_t i = 0; i < p->isr.n; i++) {
-		bool works = demotion_of_replica(im, p, p->isr.v[i]) != DEMOTION_HUNG;
-		bool has_space = works && !demotion_is_replica_full(im, p, p->isr.v[i]);
-		bool stops = false;
-
-		for (int k = 0; k < n; k++)
-			stops |= brokers[k] == p->isr.v[i];
-		stopped += stops;
-		left += !stops && works;
-		with_space += has_space;
-		left_with_space += !stops && has_space;
-	}
-	if (stopped == 0)
-		return HARM_NONE;
-	if (left == 0)
-		return HARM_OFFLINE;
-	/* If full disks block the writes already, a restart may be the way to more space. */
-	return (with_space >= needed ? left_with_space : left) < needed ? HARM_BELOW : HARM_NONE;
-}
-
-struct restart_harm restart_harm(const struct view *v, int32_t broker)
-{
-	struct restart_harm h = { 0 };
-	struct view_walk w;
-
-	view_walk_init(&w, v, NULL, 0);
-	while (view_walk_partition(&w)) {
-		enum partition_harm harm = restart_judge_partition(&w, &broker, 1);
-
-		h.below += harm == HARM_BELOW;
-		h.offline += harm == HARM_OFFLINE;
-	}
-	return h;
+	return stop_harm_judge_partition(w->view->image, w->topic, w->partition, brokers, n);
 }
 
 /* A broker's reports about `stopping` do not count: its restart may be the remedy. */

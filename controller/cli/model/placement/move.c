@@ -37,6 +37,8 @@ static void fill(struct cli *cli, const struct plan *plan, bool cancel,
 			p->planned_from =
 				image_ids_make_message(&cli->mem, &plan->v[i].planned_from);
 	}
+	reassign->has_avoids_drained = true;
+	reassign->avoids_drained = plan->kind != PLAN_LISTED;
 	reassign->has_timeout_ms = true;
 	reassign->timeout_ms = (int32_t)cli->timeout_ms;
 }

@@ -148,7 +148,7 @@ int plan_read(struct cli *cli, const char *path, struct plan *out)
 	struct json_value *root;
 	int code = read_json(cli, path, &root), n = 0;
 
-	*out = (struct plan){ 0 };
+	*out = (struct plan){ .kind = PLAN_LISTED };
 	if (code)
 		return code;
 	partitions = json_member(root, "partitions");

@@ -16,11 +16,18 @@ struct plan_item {
 	struct str *dirs; /* for each replica, null: any; NULL: any for all */
 	bool is_under_way; /* just this was asked for before */
 };
+enum plan_kind {
+	PLAN_COMPUTED,
+	PLAN_LISTED, /* the user has named the brokers */
+	PLAN_DRAIN,
+	PLAN_UNDRAIN,
+};
 struct plan {
+	enum plan_kind kind;
+	int32_t broker; /* of PLAN_DRAIN */
 	struct plan_item *v; /* by topic and partition */
 	int n, cap;
 	int64_t rate; /* bytes/s between brokers; 0: no throttle */
-	bool is_undrain; /* its image still shows the broker as drained */
 	bool is_throttle_left; /* it does not end with the moves, the controller is too old */
 };
 

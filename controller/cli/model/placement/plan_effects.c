@@ -47,7 +47,8 @@ static void warn_of_replaced_rate(const struct image *im, int64_t rate)
 
 void plan_warn_of_effects(const struct image *im, const struct plan *plan)
 {
-	for (int32_t i = 0; !plan->is_undrain && i < im->n_brokers; i++)
+	/* The image of an undrain still shows its broker as drained. */
+	for (int32_t i = 0; plan->kind != PLAN_UNDRAIN && i < im->n_brokers; i++)
 		plan_warn_of_drained(im, im->brokers[i]->id,
 				     count_new_replicas(plan, im->brokers[i]->id));
 	if (plan->rate > 0)

@@ -78,6 +78,7 @@ bool plan_onto(struct cli *cli, const struct image *im, const char *const *topic
 {
 	struct table t = table_of(cli, im);
 
+	out->kind = PLAN_LISTED;
 	placer_only(t.placer, brokers);
 	for (int32_t i = 0; i < t.n; i++) {
 		struct image_ids *r = &t.rows[i].replicas;
