@@ -219,6 +219,25 @@ def committed_records_stay_readable_after_a_kill_while_too_few_replicas_are_in_s
             expect_eq(values(c, "t"), [b"a", b"b"], f"the records (unclean: {is_unclean})")
 
 
+@test
+def a_leader_that_hides_records_is_reported():
+    with Cluster(conf={"replica.high.watermark.checkpoint.interval.ms": 3600000, "offsets.topic.num.partitions": 1}) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=2)
+        write(c, b"a", b"b")
+        c.weir("groups", "reset-offsets", "g", "t", "--to", "0", "--yes")
+        c.weir("leaders", "elect", "__consumer_offsets-0", "--to", "3")
+        c.kill(2)
+        c.wait_isr("t", [1])
+        c.kill(1)
+        c.restart(1)
+        wait_for(lambda: "hide their newest records" in c.weir("cluster", "health", check=False).stdout, 30, "the finding")
+        expect_eq(c.json("cluster", "health", check=False)["reads"], "unknown", "the verdict on reads")
+        expect_eq([g["lag"] for g in c.json("groups", "lag", check=False)["items"]], [2], "the lag")
+        c.weir("configs", "set", "topics/t", "min.insync.replicas=1")
+        expect_eq(values(c, "t"), [b"a", b"b"], "the records")
+        wait_for(lambda: "hide" not in c.weir("cluster", "health", check=False).stdout, 30, "the end of the finding")
+
+
 def read_table(c):
     return {m.key(): m.value() for m in read_all(c, "t")}
 

@@ -210,6 +210,9 @@ static enum err look_at(const struct partition *p, Weir__Position *to, int64_t o
 	to->end = p->replica.high_watermark;
 	to->unstable = to->end - partition_last_stable(p);
 	to->has_unstable = to->unstable > 0;
+	if (replica_hides_records(
+		    &p->replica)) /* a group that has yet to read them is not current */
+		to->end = p->replica.epoch_start;
 	if (offset < 0 || from >= to->end)
 		return ERR_OK;
 	to->bytes = plog_bytes_between(p->log, from, to->end);

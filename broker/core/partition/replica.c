@@ -668,6 +668,12 @@ static void advance_high_watermark(struct replica *r, int64_t now_ms, struct rep
 	out->hw_moved = true;
 }
 
+bool replica_hides_records(const struct replica *r)
+{
+	return r->role == REPLICA_LEADER && r->high_watermark < r->epoch_start &&
+	       !replica_has_enough(r);
+}
+
 int32_t replica_find_laggard(const struct replica *r, int64_t now_ms)
 {
 	int64_t lowest = i64_min(r->log_end, r->flushed);

@@ -167,6 +167,8 @@ int32_t replica_ids_of(const struct replica *, uint32_t mask, int32_t ids[REPLIC
  * high watermark passed it: was it kept by enough, else NOT_ENOUGH_REPLICAS_AFTER_APPEND. */
 bool replica_has_enough(const struct replica *);
 bool replica_kept_enough(const struct replica *);
+/* Leader: the high watermark cannot move, and its predecessor may have committed more. */
+bool replica_hides_records(const struct replica *);
 /* Leader: min.insync.replicas cannot be met without followers whose disks are full.  Producers are
  * then rejected, and those followers stay in the ISR to store transaction markers. */
 bool replica_needs_full(const struct replica *);

@@ -15,12 +15,13 @@
 #define TURN_PARTITIONS 256
 #define SILENCE_STEP_MS_MAX 1000 /* a pause of the whole process is no shard's silence */
 
-enum service { SERVICE_WRITES, SERVICE_COMMITS, SERVICE_SERVING, SERVICES };
+/* SERVICE_HIDING only casts doubt on SERVICE_SERVING: the records may never have been committed. */
+enum service { SERVICE_WRITES, SERVICE_COMMITS, SERVICE_SERVING, SERVICE_HIDING, SERVICES };
 
 static const struct {
 	enum node_check check;
 	const char *ok, *failed;
-} services[SERVICES] = {
+} services[SERVICE_HIDING] = {
 	[SERVICE_WRITES] = { CHECK_WRITES, "none has failed or waited for 5 s",
 			     "writes fail or wait in" },
 	[SERVICE_COMMITS] = { CHECK_COMMITS, "none has failed or waited for 5 s",
@@ -118,7 +119,9 @@ static struct problem find_write_problem(struct partition *p)
 	if (!longest.why)
 		p->suspect.outage = (struct outage){ 0 };
 	if (parked)
-		keep_longer(&longest, p, OUTAGE_UNREPLICATED, (now_us - parked->since_us) / 1000);
+		keep_longer(&longest, p,
+			    replica_has_enough(&p->replica) ? OUTAGE_UNREPLICATED : OUTAGE_MIN_ISR,
+			    (now_us - parked->since_us) / 1000);
 	/* A mirror's waiter has no `fail`, and adds up the waits of all its batches. */
 	if (queued && queued->fail)
 		keep_longer(&longest, p, OUTAGE_SLOW_DISK,
@@ -130,10 +133,10 @@ static void count_problem(const struct partition *p, enum service service, struc
 {
 	struct summary *s = &p->shard->service_check->found[service];
 
-	if (problem.lasted_ms < CRITICAL_MS)
+	if (problem.lasted_ms < CRITICAL_MS && service != SERVICE_HIDING)
 		return;
 	s->n_partitions++;
-	if (problem.lasted_ms <= s->longest.lasted_ms)
+	if (s->longest.why && problem.lasted_ms <= s->longest.lasted_ms)
 		return;
 	s->longest = problem;
 	(void)snprintf(s->partition, sizeof(s->partition), "%s", p->dir_name);
@@ -159,7 +162,10 @@ static bool check_partition(struct partition *p)
 		count_problem(p, SERVICE_COMMITS, problem);
 	else if (partition_is_leader(p))
 		count_problem(p, SERVICE_WRITES, problem);
-	return problem.why != NULL;
+	if (!replica_hides_records(&p->replica))
+		return problem.why != NULL;
+	count_problem(p, SERVICE_HIDING, (struct problem){ "hidden records", 1, -1 });
+	return true;
 }
 
 /* ---- one shard ------------------------------------------------------------------------------- */
@@ -317,11 +323,18 @@ void service_check_report(struct broker *b, struct arena *mem, Weir__NodeFinding
 		if (measure_silence_ms(b->shards[i]->service_check, now_ms) > CRITICAL_MS)
 			silent = i;
 	}
-	for (int i = 0; i < SERVICES; i++) {
+	for (int i = 0; i < SERVICE_HIDING; i++) {
 		if (sums[i].n_partitions > 0)
 			findings_add(mem, all, services[i].check, GRADE_CRITICAL,
 				     "broker %d: %s %s", b->conf->node_id, services[i].failed,
 				     describe_summary(mem, &sums[i]));
+		else if (i == SERVICE_SERVING && sums[SERVICE_HIDING].n_partitions > 0)
+			findings_add(mem, all, services[i].check, GRADE_UNKNOWN,
+				     "broker %d: %d partition(s), such as %s, hide their newest "
+				     "records until more replicas are in sync, or "
+				     "min.insync.replicas is lowered",
+				     b->conf->node_id, sums[SERVICE_HIDING].n_partitions,
+				     sums[SERVICE_HIDING].partition);
 		else if (silent >= 0)
 			findings_add(mem, all, services[i].check, GRADE_UNKNOWN,
 				     "broker %d: its shard %d has not reported for 5 s",

@@ -364,7 +364,8 @@ int group_check_loaded(struct cli *cli, const struct group_look *g, bool may_be_
 		return code;
 	if (f->error && !f->subject)
 		return cli_fail(cli, CLI_UNREACHABLE,
-				"broker %d, which coordinates group %s, does not respond",
+				"broker %d, which coordinates group %s, does not respond, or waits "
+				"for replicas of the group's offsets; see: weir cluster health",
 				g->coordinator->id, g->id);
 	if (f->error)
 		return cli_fail_code(cli, f->error, f->message, "%s %s", f->subject, g->id);
