@@ -5,10 +5,12 @@
  * instead. */
 #include "broker/client/client.h"
 #include "common/base/log.h"
-#include "common/rpc/frame.h"
 #include "kafka/apis.h"
 
 #include <stdio.h>
+
+#define CONTROLLER_CALL_KEY                                                                        \
+	0x100 /* the start of a call in common/rpc/frame.h, read as an API key */
 
 static void tell_version(const struct req *, const char *peer, const char *api);
 
@@ -23,7 +25,8 @@ void client_tell_refused(const struct req *q, enum err why)
 	snprintf(api, sizeof(api), "%s", wire ? wire->name : "unknown");
 	if (why == ERR_UNSUPPORTED)
 		tell_version(q, peer, api);
-	else if (q->head.api_key == RPC_CALL << 8) /* weir probes an address that has failed it */
+	else if (q->head.api_key ==
+		 CONTROLLER_CALL_KEY) /* weir probes an address that has failed it */
 		log_info("client",
 			 "a request for a controller reached this broker, connection closed",
 			 F_Z("peer", peer));

@@ -2,6 +2,9 @@
 #pragma once
 #include "common/base/base.h"
 
+#define EPOCH_NONE  (-1)
+#define OFFSET_NONE (-1)
+
 struct epoch_entry {
 	int32_t epoch;
 	int64_t start_offset;

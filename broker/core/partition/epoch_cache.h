@@ -12,8 +12,6 @@ struct epoch_cache {
 	uint32_t version;        /* grows with every change */
 	int64_t changed_from;    /* lowest offset that one concerned; the owner sets it back */
 };
-#define EPOCH_NONE  (-1)
-#define OFFSET_NONE (-1)
 
 void epoch_cache_init(struct epoch_cache *);
 void epoch_cache_fini(struct epoch_cache *);

@@ -21,6 +21,7 @@ struct partition_listener {
 	void (*remote_changed)(struct partition *); /* its remote log, in a new image */
 	void (*changing)(struct partition *);     /* its log may be lent next (log_change.h) */
 	void (*change_ended)(struct partition *); /* and is usable again */
+	void (*move_ending)(struct partition *);  /* to another directory, done or not */
 	void (*flushed)(struct partition *);
 	void (*start_saved)(struct partition *); /* durable_start.h */
 	void (*peers_changed)(struct partition *); /* sent only while DeleteRecords waits */

@@ -133,15 +133,6 @@ struct epoch_entry partition_find_epoch_end(const struct partition *p, int32_t e
 				    : epoch_cache_end_of(&p->epochs, epoch, p->replica.log_end);
 }
 
-void partition_learn_committed(struct partition *p, int64_t end)
-{
-	if (end > p->replica.high_watermark)
-		partition_step(
-			p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
-						    .now_ms = env_mono_ms(p->shard->env),
-						    .appended = { p->replica.log_end, end, -1 } });
-}
-
 void partition_path(const struct partition *p, char out[PARTITION_PATH_MAX])
 {
 	snprintf(out, PARTITION_PATH_MAX, "%s/%s", p->shard->broker->dirs->v[p->dir].path,

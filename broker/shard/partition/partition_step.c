@@ -127,3 +127,12 @@ static void high_watermark_moved(struct partition *p)
 	read_wake(p, READ_MOVED);
 	stream_note_commit(p);
 }
+
+void partition_learn_committed(struct partition *p, int64_t end)
+{
+	if (end > p->replica.high_watermark)
+		partition_step(
+			p, &(struct replica_event){ .kind = REPLICA_EV_APPENDED,
+						    .now_ms = env_mono_ms(p->shard->env),
+						    .appended = { p->replica.log_end, end, -1 } });
+}

@@ -17,9 +17,9 @@
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/dirs/space.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/serve/cold_read.h"
-#include "broker/shard/tasks/compacting.h"
 #include "common/base/log.h"
 #include "common/base/mark.h"
 
@@ -129,7 +129,7 @@ void move_end(struct partition *p)
 		flushing_due(p); /* flushes had waited for the swap */
 	if (m->holds_loads && cold_read_is_served(p))
 		cold_read_wake(p);
-	compacting_note_move_end(p);
+	PARTITION_NOTIFY(move_ending, p);
 	if (!m->is_busy)
 		discard_copy(m);
 }
@@ -542,7 +542,7 @@ static void end_swap(struct log_change *c, enum err e)
 	if (p->is_swapping)
 		move_swap_finish(m);
 	m->has_swap = false;
-	compacting_note_move_end(p);
+	PARTITION_NOTIFY(move_ending, p);
 	if (m->is_published)
 		move_free(m);
 	else if (m->is_ending)

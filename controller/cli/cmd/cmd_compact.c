@@ -29,7 +29,7 @@ struct replica {
 	const struct image_topic *topic;
 	int32_t broker;
 	struct weir_compaction_response_partition is;
-	int64_t share; /* of dirty bytes, in 10000 */
+	int64_t share;     /* of dirty bytes, in 10000 */
 	bool is_unstarted; /* by this command: its figures may be those of an earlier one */
 };
 struct replicas {

@@ -12,12 +12,6 @@ void replica_log_init(struct replica_log *log, struct topic_partition partition,
 	*log = (struct replica_log){
 		.partition = partition, .broker = broker, .newest_ms = -1, .last_epoch = EPOCH_NONE
 	};
-	epoch_cache_init(&log->epochs);
-}
-
-void replica_log_fini(struct replica_log *log)
-{
-	epoch_cache_fini(&log->epochs);
 }
 
 static const struct list_offsets_response_partition *
@@ -61,9 +55,14 @@ static struct epoch_entry query_epoch_end(struct cli *cli, const struct replica_
 static struct epoch_entry find_epoch_end(struct cli *cli, const struct replica_log *log,
 					 int32_t epoch)
 {
+	int32_t n = 0;
+
 	if (!log->is_offline)
 		return query_epoch_end(cli, log, epoch);
-	return epoch_cache_end_of(&log->epochs, i32_min(epoch, log->last_epoch), log->end);
+	while (n < log->n_epochs && log->epochs[n].epoch <= epoch)
+		n++;
+	return (struct epoch_entry){ n > 0 ? log->epochs[n - 1].epoch : epoch,
+				     n < log->n_epochs ? log->epochs[n].start_offset : log->end };
 }
 
 bool replica_log_query(struct cli *cli, struct replica_log *log)
@@ -92,12 +91,17 @@ bool replica_log_read(struct cli *cli, struct replica_log *log, const char *dir)
 
 		if (!batch_crc_ok(b) || b->base_offset < log->end)
 			break;
-		epoch_cache_assign(&log->epochs, b->leader_epoch, b->base_offset);
+		if (b->leader_epoch > log->last_epoch) {
+			log->last_epoch = b->leader_epoch;
+			log->epochs = cli_grow_array(cli, log->epochs, log->n_epochs,
+						     sizeof(*log->epochs));
+			log->epochs[log->n_epochs++] =
+				(struct epoch_entry){ b->leader_epoch, b->base_offset };
+		}
 		log->end = batch_last_offset(b) + 1;
 		log->newest_ms = i64_max(log->newest_ms, b->max_timestamp_ms);
 	}
 	partition_reader_close(&r);
-	log->last_epoch = epoch_cache_latest(&log->epochs);
 	return e == ERR_NOT_FOUND && r.n_segments > 0;
 }
 

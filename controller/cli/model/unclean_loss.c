@@ -124,8 +124,6 @@ static void ask_candidates(struct cli *cli, const struct view *v, const struct i
 	live = measure_logs(cli, v, p, logs, out);
 	compare_logs(cli, p, logs, &live, out);
 	add_remote_log(remote_log_find(v->image, t->id, partition), out);
-	for (int32_t i = 0; i < p->replicas.n; i++)
-		replica_log_fini(&logs[i]);
 }
 
 static void time_cell(struct out *o, int64_t ms)
