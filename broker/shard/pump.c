@@ -22,6 +22,7 @@
 #include "broker/shard/tasks/pass.h"
 #include "broker/shard/replication/contact.h"
 #include "broker/shard/serve/read.h"
+#include "broker/shard/serve/txn_orphans.h"
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/tasks/service_check.h"
@@ -172,6 +173,7 @@ static void image_arrives(struct mail *mail)
 		image_put(m->image);
 	} else {
 		shard_adopt_image(m->to, m->image);
+		txn_orphans_note_image(m->to);
 		service_check_note_image(m->to);
 	}
 	mem_free(m);

@@ -108,6 +108,26 @@ def an_unclean_election_that_loses_markers_changes_no_outcome():
         expect_committed(c, [b"commits"])
 
 
+@test
+def a_transaction_that_its_coordinator_has_lost_is_aborted():
+    with Cluster(conf={**SMALL, "transaction.state.log.replication.factor": 2, "transaction.state.log.min.isr": 1,
+                       "transaction.state.log.num.partitions": 1}) as c:
+        p = producer(c, transactional_id="x")
+        p.init_transactions(WAIT)
+        old = c.wait_leader("__transaction_state")
+        new, = set(c.partition("__transaction_state")["isr"]) - {old}
+        c.create("t", [[6 - old - new]])
+        c.kill(new)
+        c.wait_isr("__transaction_state", [old])
+        begin(p, b"lost")
+        c.kill(old)
+        c.restart(new)
+        wait_for(lambda: c.weir("leaders", "elect", "__transaction_state-0", "--unclean", "--allow-data-loss", check=False)
+                 and c.partition("__transaction_state")["leader"] == new, 30, "the unclean election")
+        begin_transaction(c, "x", b"next").commit_transaction(WAIT)
+        expect_committed(c, [b"next"])
+
+
 def get_producer_id(c):
     return wait_for(lambda: call(c, "InitProducerId", 1, transactional_id=None)["producer_id"] + 1, 60, "an id") - 1
 

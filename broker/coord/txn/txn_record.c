@@ -99,6 +99,13 @@ static bool may_be_outdated(const struct coord *c, const struct batch *b)
 	return !ip || b->leader_epoch < i32_max(ip->loss_epoch, ip->unverified_epoch);
 }
 
+static bool precedes_accepted_loss(const struct coord *c, const struct batch *b)
+{
+	const struct image_topic *t = image_topic_by_id(c->p->shard->image, c->p->topic_id);
+
+	return t && b->leader_epoch < image_partition(t, c->p->number)->loss_epoch;
+}
+
 static void load_history(struct txn_history *h, const struct txn_record_value *v)
 {
 	h->abort_free_epoch = v->abort_free_epoch;
@@ -134,6 +141,8 @@ static bool load(struct coord *c, const struct batch *b, const struct txn_record
 	txn_history_reset(&t->history, &s);
 	if (v->abort_free_epoch >= 0 && !may_be_outdated(c, b))
 		load_history(&t->history, v);
+	if (precedes_accepted_loss(c, b))
+		txn_history_doubt_later_epochs(&t->history);
 	for (int32_t i = 0; i < v->n_transaction_partitions; i++)
 		for (int32_t j = 0; j < v->transaction_partitions[i].n_partition_ids; j++)
 			txn_put(&t->core, v->transaction_partitions[i].topic,

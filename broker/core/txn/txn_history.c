@@ -26,6 +26,11 @@ void txn_history_reset(struct txn_history *h, const struct txn_status *now)
 				   .is_partial = is_in_progress(now) };
 }
 
+void txn_history_doubt_later_epochs(struct txn_history *h)
+{
+	h->abort_free_epoch = INT16_MAX + 1;
+}
+
 void txn_history_add(struct txn_history *h, const struct txn_start *start)
 {
 	h->starts = mem_grow(h->starts, sizeof(*start) * (size_t)(h->n_starts + 1));
@@ -83,7 +88,7 @@ void txn_history_note_next(struct txn_history *h, const struct txn *t,
 		h->abort_free_epoch = next->producer_id == t->now.producer_id ? next->epoch + 1 : 0;
 	}
 	if (next->state == TXN_PREPARE_ABORT && t->now.state == TXN_ONGOING)
-		h->abort_free_epoch = t->now.epoch + 1;
+		h->abort_free_epoch = i32_max(h->abort_free_epoch, t->now.epoch + 1);
 }
 
 /* Markers are addressed by name, so they miss a topic that was restored under another one. */

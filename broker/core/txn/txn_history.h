@@ -46,6 +46,8 @@ struct txn_history {
 
 /* Forgets everything: any transaction up to `now` may have been aborted. */
 void txn_history_reset(struct txn_history *, const struct txn_status *now);
+/* Records were lost, so later epochs of this producer id may have been used, and aborted. */
+void txn_history_doubt_later_epochs(struct txn_history *);
 void txn_history_fini(struct txn_history *);
 void txn_history_add(struct txn_history *, const struct txn_start *);
 bool txn_history_is_abort_free(const struct txn_history *, int64_t producer_id, int16_t epoch);

@@ -177,6 +177,7 @@ struct partition {
 	struct isr_item *isr; /* a proposal on its way, or NULL */
 	struct handover handover; /* who led before (succession.h) */
 	int32_t lost_epoch; /* of the last unclean election; 0: none */
+	int64_t checked_coordinator_losses; /* txn_orphans.h */
 	struct following follow;
 	struct reconcile reconcile;
 	struct report *report;  /* of what it lost, or NULL (replica_report.h) */

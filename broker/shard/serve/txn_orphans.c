@@ -9,6 +9,7 @@
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/serve/internal_append.h"
 #include "broker/shard/serve/txn_verify.h"
+#include "broker/shard/tasks/pass.h"
 #include "common/base/log.h"
 #include "common/meta/restoring.h"
 
@@ -68,6 +69,22 @@ static int32_t find_intact_epoch(const struct image_partition *ip)
 		       ip->leader_epoch - TRASH_EPOCH_GAP + 1);
 }
 
+static int64_t sum_coordinator_losses(const struct image *im)
+{
+	const struct image_topic *t = image_topic_named(im, STR("__transaction_state"));
+	int64_t sum = 0;
+
+	for (int32_t i = 0; t && i < t->n_partitions; i++)
+		sum += image_partition(t, i)->loss_epoch;
+	return sum;
+}
+
+static bool missed_coordinator_loss(const struct partition *p)
+{
+	return get_orphans(p) &&
+	       p->checked_coordinator_losses != get_orphans(p)->coordinator_losses;
+}
+
 void txn_orphans_find(struct partition *p)
 {
 	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
@@ -76,6 +93,8 @@ void txn_orphans_find(struct partition *p)
 	bool has_remote_txns = t && remote && remote->open_txns;
 
 	txn_orphans_forget(p, KERR_NONE);
+	if (t && missed_coordinator_loss(p))
+		intact_epoch = INT32_MAX;
 	/* A mirror and the restore of a backup bring their own markers. */
 	if ((intact_epoch == 0 && !has_remote_txns) || !get_orphans(p) ||
 	    (p->is_read_only && !copy_state_is_sealed(p)) ||
@@ -86,7 +105,9 @@ void txn_orphans_find(struct partition *p)
 		return;
 	}
 	if (has_remote_txns)
-		add_remote_orphans(p, remote, intact_epoch > 0);
+		add_remote_orphans(p, remote, find_intact_epoch(image_partition(t, p->number)) > 0);
+	if (producers_first_open(&p->producers) < 0)
+		p->checked_coordinator_losses = get_orphans(p)->coordinator_losses;
 	if (intact_epoch == 0 || producers_first_open(&p->producers) < 0)
 		return;
 	MAP_FOR (slot, &p->producers.by_id) {
@@ -97,6 +118,24 @@ void txn_orphans_find(struct partition *p)
 		    !txn_orphans_block(p, e->id))
 			add_orphan(p, e);
 	}
+}
+
+static void find_if_leader(struct partition *p, void *arg)
+{
+	(void)arg;
+	if (p->state == PARTITION_OPEN && partition_is_leader(p))
+		txn_orphans_find(p);
+}
+
+void txn_orphans_note_image(struct shard *s)
+{
+	struct txn_orphans *orphans = s->txn_verifier ? s->txn_verifier->orphans : NULL;
+	int64_t losses = sum_coordinator_losses(s->image);
+
+	if (!orphans || losses == orphans->coordinator_losses)
+		return;
+	orphans->coordinator_losses = losses;
+	pass_all(s, find_if_leader, NULL);
 }
 
 void txn_orphans_forget(struct partition *p, enum kerr e)

@@ -1,6 +1,6 @@
 /* txn_orphans.h - open transactions whose marker may never come, because they began before their
  * log was restored or lost its end.  The producer's next marker would end them with the outcome of
- * another transaction.
+ * another transaction.  So may any open transaction after the coordinators' log has lost records.
  *
  * Each new leader finds them in its log, and refuses their producers' batches and markers with a
  * retriable error until it knows the outcome (broker/coord/txn/orphan_resolver.h).  The remote
@@ -12,6 +12,7 @@
 #include "common/wire/kerr.h"
 
 struct partition;
+struct shard;
 
 struct txn_orphan {
 	struct list node;
@@ -25,10 +26,12 @@ struct txn_orphan {
 struct txn_orphans { /* of a shard */
 	struct list all;
 	int64_t next_number;
+	int64_t coordinator_losses; /* the sum of the transaction log's loss epochs */
 	struct timer due; /* set when orphans were added */
 };
 
 void txn_orphans_find(struct partition *);
+void txn_orphans_note_image(struct shard *);
 void txn_orphans_resume(struct partition *); /* a marker may have waited for the log */
 void txn_orphans_forget(struct partition *, enum kerr);
 bool txn_orphans_block(const struct partition *, int64_t producer_id);
