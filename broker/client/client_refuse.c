@@ -9,8 +9,9 @@
 
 #include <stdio.h>
 
-#define CONTROLLER_CALL_KEY                                                                        \
-	0x100 /* the start of a call in common/rpc/frame.h, read as an API key */
+/* The start of a call (common/rpc/frame.h), read as an API key.  The CLI probes for a controller
+ * with one if a broker has closed its connection. */
+#define CONTROLLER_CALL_KEY 0x100
 
 static void tell_version(const struct req *, const char *peer, const char *api);
 
@@ -25,8 +26,7 @@ void client_tell_refused(const struct req *q, enum err why)
 	snprintf(api, sizeof(api), "%s", wire ? wire->name : "unknown");
 	if (why == ERR_UNSUPPORTED)
 		tell_version(q, peer, api);
-	else if (q->head.api_key ==
-		 CONTROLLER_CALL_KEY) /* weir probes an address that has failed it */
+	else if (q->head.api_key == CONTROLLER_CALL_KEY)
 		log_info("client",
 			 "a request for a controller reached this broker, connection closed",
 			 F_Z("peer", peer));

@@ -21,8 +21,8 @@
 #include "common/meta/remote_log.h"
 #include "common/meta/replica_dirs.h"
 #include "common/meta/config/retention_conf.h"
-#include "controller/core/ctl_dirs.h"
 #include "common/meta/health/stop_harm.h"
+#include "controller/core/ctl_dirs.h"
 #include "controller/core/decide.h"
 
 #define OUTDATED_DIRS_MAX 32 /* the bits of outdated_dirs */

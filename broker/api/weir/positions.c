@@ -210,8 +210,8 @@ static enum err look_at(const struct partition *p, Weir__Position *to, int64_t o
 	to->end = p->replica.high_watermark;
 	to->unstable = to->end - partition_last_stable(p);
 	to->has_unstable = to->unstable > 0;
-	if (replica_hides_records(
-		    &p->replica)) /* a group that has yet to read them is not current */
+	/* A group that has yet to read hidden records is not current. */
+	if (replica_hides_records(&p->replica))
 		to->end = p->replica.epoch_start;
 	if (offset < 0 || from >= to->end)
 		return ERR_OK;

@@ -136,7 +136,7 @@ static void count_problem(const struct partition *p, enum service service, struc
 	if (problem.lasted_ms < CRITICAL_MS && service != SERVICE_HIDING)
 		return;
 	s->n_partitions++;
-	if (s->longest.why && problem.lasted_ms <= s->longest.lasted_ms)
+	if (problem.lasted_ms <= s->longest.lasted_ms)
 		return;
 	s->longest = problem;
 	(void)snprintf(s->partition, sizeof(s->partition), "%s", p->dir_name);
