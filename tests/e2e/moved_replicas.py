@@ -295,6 +295,70 @@ def a_half_copied_compacted_log_is_fetched_again_after_a_loss():
 
 
 @test
+def a_copied_log_with_a_compacted_batch_is_fetched_again_after_a_loss():
+    with Cluster() as c:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=1, cleanup_policy="compact")
+        c.kill(3)
+        c.wait_isr("t", [1, 2])
+        p = producer(c, linger_ms=300)
+        p.produce("t", b"shared", b"a", 0)
+        send_ok(p, "t", b"last", key=b"b")
+        c.kill(2)
+        c.wait_isr("t", [1])
+        send_ok(p, "t", b"lost", key=b"a")
+        c.weir("topics", "compact", "t", check=False)
+        c.restart(3)
+        c.wait_isr("t", [1, 3])
+        c.kill(3)
+        c.wait_isr("t", [1])
+        c.kill(1)
+        elect_broker_2(c)
+        c.restart(3)
+        hand_leadership_to(c, 3, [2, 3])
+        expect_eq(read_table(c), {b"a": b"shared", b"b": b"last", b"c": b"other"}, "the table")
+
+
+def restore_all(c):
+    """Returns the reason and the values of each entry."""
+    found = []
+    for entry in list_trash(c):
+        c.weir("trash", "restore", entry["id"], "--as", "saved" + entry["id"])
+        found.append((entry["reason"], values(c, "saved" + entry["id"])))
+    return sorted(found)
+
+
+@test
+def two_truncations_at_one_offset_are_two_entries_of_the_trash():
+    with Cluster(2) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1)
+        write(c, b"shared")
+        losses = [[b"first", b"first too"], [b"second"]]
+        for lost in losses:
+            c.kill(2)
+            c.wait_isr("t", [1])
+            write(c, *lost)
+            c.kill(1)
+            c.restart(2)
+            wait_for(lambda: elect_unclean(c) == 2, 30, "the unclean election")
+            c.restart(1)
+            hand_leadership_to(c, 1, [1, 2])
+        expect_eq(restore_all(c), [("truncated", lost) for lost in losses], "the trash")
+
+
+@test
+def lost_records_below_the_leaders_log_start_do_not_pass_for_trimmed_ones():
+    with Cluster(2) as c:
+        write_past_broker_2(c)
+        c.kill(1)
+        elect_broker_2(c)
+        write(c, b"kept")
+        c.weir("topics", "trim", "t", "--before", "2", "--yes", check=False)
+        c.restart(1)
+        c.wait_isr("t", [1, 2])
+        expect_eq(restore_all(c), [("trimmed", [b"shared", b"other"]), ("truncated", [b"shared", b"only"])], "the trash")
+
+
+@test
 def a_truncation_below_the_log_start_leaves_trimmed_records_in_the_trash():
     with Cluster(2) as c:
         p = write_past_broker_2(c)

@@ -80,6 +80,13 @@ static int64_t lower_to_cuts(const struct image_partition *m, int32_t epoch, int
 	return epoch < 0 || is_copied(m, end) ? end : log_cuts_lower(&m->cuts, epoch, end);
 }
 
+bool divergence_has_lost_records(const struct divergence_facts *f)
+{
+	int64_t end = f->replica->log_end;
+
+	return lower_to_cuts(f->metadata, epoch_cache_at(f->epochs, end - 1), end) < end;
+}
+
 int64_t divergence_find_start(const struct divergence_facts *f, int64_t offset,
 			      int64_t leader_start)
 {

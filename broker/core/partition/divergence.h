@@ -25,6 +25,8 @@ int64_t divergence_committed_end(const struct divergence_facts *);
 /* Follower of a compacted log, with the epoch of the first record that it truncates or fetches:
  * may compaction have removed records in favour of newer ones that were lost since? */
 bool divergence_may_be_overcompacted(const struct divergence_facts *, int32_t epoch);
+/* Follower: does its log end with records that a cut has given up? */
+bool divergence_has_lost_records(const struct divergence_facts *);
 /* Elected replica: the high watermark with which it starts to lead. */
 int64_t divergence_find_first_high_watermark(const struct divergence_facts *);
 /* Follower: its evidence (discard_rule.h) for truncating the log at `offset`. */

@@ -414,6 +414,18 @@ static enum err check_cut(struct discard_cut *c)
 	return decide(p, c->why) == DISCARD_REFUSE ? ERR_DENIED : ERR_OK;
 }
 
+/* Records of another history must not pass for those that the leader has trimmed. */
+static Weir__TrashReason choose_cut_reason(const struct partition *p, struct discard d)
+{
+	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
+	struct divergence_facts f = { &p->replica, &p->epochs,
+				      t ? image_partition(t, p->number) : NULL, 0 };
+
+	if (d.reason == DISCARD_BEHIND_LEADER && f.metadata && divergence_has_lost_records(&f))
+		return WEIR__TRASH_REASON__TRASH_TRUNCATED;
+	return get_trash_reason(d);
+}
+
 static bool begin_cut(struct log_change *change)
 {
 	struct discard_cut *c = CONTAINER_OF(change, struct discard_cut, change);
@@ -425,7 +437,7 @@ static bool begin_cut(struct log_change *change)
 		return false;
 	c->routine_before_ms = find_routine_time(p, c->old_end, c->why);
 	if (decide(p, c->why) == DISCARD_TO_TRASH)
-		c->trash = trash_put_begin(p, get_trash_reason(c->why));
+		c->trash = trash_put_begin(p, choose_cut_reason(p, c->why));
 	c->truncation = truncation_begin(p);
 	return true;
 }

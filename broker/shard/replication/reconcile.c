@@ -212,7 +212,7 @@ bool reconcile_truncates_compacted(const struct partition *p, int64_t offset)
 {
 	struct divergence_facts f = gather_facts(p);
 
-	return plog_was_compacted(p->log) && offset < p->replica.log_end &&
+	return plog_has_holes(p->log) && offset < p->replica.log_end &&
 	       divergence_evidence(&f, offset) == EVIDENCE_UNCLEAN_ELECTION &&
 	       divergence_may_be_overcompacted(&f, epoch_cache_at(&p->epochs, offset));
 }
@@ -226,7 +226,7 @@ bool reconcile_continues_compacted(struct partition *p, const uint8_t *records, 
 	if (p->reconcile.compared_loss_epoch == f.metadata->loss_epoch || n <= 0 ||
 	    batch_view(&first, records, n) != BATCH_OK)
 		return false;
-	if (plog_was_compacted(p->log) && divergence_may_be_overcompacted(&f, first.leader_epoch))
+	if (plog_has_holes(p->log) && divergence_may_be_overcompacted(&f, first.leader_epoch))
 		return true;
 	p->reconcile.compared_loss_epoch = f.metadata->loss_epoch;
 	return false;

@@ -38,6 +38,7 @@ static struct uuid topic_id_of(const Weir__TrashEntry *e)
 struct item_key {
 	struct uuid topic_id;
 	int64_t kind, name_crc, partition, start;
+	int64_t log_epoch; /* two truncations at one offset may have removed different records */
 };
 static struct item_key key_of(const Weir__TrashEntry *e)
 {
@@ -48,6 +49,7 @@ static struct item_key key_of(const Weir__TrashEntry *e)
 	if (key.kind == TRASH_KIND_TAIL) {
 		key.partition = e->partition;
 		key.start = e->start;
+		key.log_epoch = e->log_epoch;
 	}
 	return key;
 }
@@ -295,7 +297,8 @@ static void plan_part(struct arena *mem, const struct trash_item *item, struct c
 		int64_t end = first->entry->end;
 		struct trash_holder h;
 
-		for (; i + n < all.n && first[n].broker == first->broker && !first->entry->staged &&
+		for (; item->kind != TRASH_KIND_TAIL && i + n < all.n &&
+		       first[n].broker == first->broker && !first->entry->staged &&
 		       (first[n].entry->staged || first[n].entry->start <= end);
 		     n++)
 			end = first[n].entry->staged ? end : i64_max(end, first[n].entry->end);
