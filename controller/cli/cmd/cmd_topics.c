@@ -544,7 +544,7 @@ const struct cmd topics_commands[] = {
 	  "Compacts every replica up to its last record, without waiting for the dirty ratio.\n"
 	  "The topic's cleanup.policy must include compact. Records newer than\n"
 	  "min.compaction.lag.ms, or from the start of an open transaction on, are kept; the\n"
-	  "exit code is still 0. So it is if a replica is not in sync, which is compacted as\n"
+	  "exit code is still 0. It is also 0 if a replica is out of sync, and compacted only as\n"
 	  "far as it has fetched. Replicas that move meanwhile are compacted in their new\n"
 	  "place. After --timeout the exit code is 3 and compaction continues.",
 	  "weir topics compact customers",
