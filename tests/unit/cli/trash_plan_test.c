@@ -224,6 +224,25 @@ TEST(the_longest_run_of_trims_without_a_gap_is_restored)
 	tear_down(&f);
 }
 
+TEST(entries_of_earlier_releases_keep_their_ids)
+{
+	struct trash_item *items;
+	struct fixture f;
+
+	set_up(&f, 0);
+	add_entry(&f, 1, WEIR__TRASH_REASON__TRASH_TOPIC_DELETED, 0, 9)->has_log_epoch = true;
+	add_entry(&f, 1, WEIR__TRASH_REASON__TRASH_TRIMMED, 0, 3)->time_ms = 1;
+	add_entry(&f, 1, WEIR__TRASH_REASON__TRASH_TRUNCATED, 5, 9)->time_ms = 2;
+	add_entry(&f, 1, WEIR__TRASH_REASON__TRASH_TRUNCATED, 5, 7)->time_ms = 3;
+	f.entries[3].has_log_epoch = true;
+	EXPECT_EQ(trash_plan_items(&f.mem, f.copies, f.n, &items), 4);
+	EXPECT_Z(items[0].id, "7c5369a5");
+	EXPECT_Z(items[1].id, "41f5b96e");
+	EXPECT_Z(items[2].id, "6f3f3779");
+	EXPECT(strcmp(items[2].id, items[3].id) != 0);
+	tear_down(&f);
+}
+
 TEST(a_manifest_that_is_cut_or_changed_is_none)
 {
 	Weir__TrashEntry *whole;

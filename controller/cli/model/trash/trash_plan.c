@@ -38,7 +38,8 @@ static struct uuid topic_id_of(const Weir__TrashEntry *e)
 struct item_key {
 	struct uuid topic_id;
 	int64_t kind, name_crc, partition, start;
-	int64_t log_epoch; /* two truncations at one offset may have removed different records */
+	/* Two truncations at one offset may have removed different records.  0: no epoch. */
+	int64_t history;
 };
 static struct item_key key_of(const Weir__TrashEntry *e)
 {
@@ -49,9 +50,15 @@ static struct item_key key_of(const Weir__TrashEntry *e)
 	if (key.kind == TRASH_KIND_TAIL) {
 		key.partition = e->partition;
 		key.start = e->start;
-		key.log_epoch = e->log_epoch;
+		key.history = e->has_log_epoch ? (int64_t)e->log_epoch + 1 : 0;
 	}
 	return key;
+}
+
+/* Entries without a history keep the IDs that they had in 0.3.0. */
+static uint32_t hash_key(const struct item_key *key)
+{
+	return crc32c(0, key, key->history ? sizeof(*key) : offsetof(struct item_key, history));
 }
 
 static int compare_items(const struct trash_copy *a, const struct trash_copy *b)
@@ -111,7 +118,7 @@ int32_t trash_plan_items(struct arena *mem, struct trash_copy *v, int32_t n,
 						     .topic_id = key.topic_id,
 						     .newest = e,
 						     .copies = &v[i] };
-			snprintf(item->id, sizeof(item->id), "%08x", crc32c(0, &key, sizeof(key)));
+			snprintf(item->id, sizeof(item->id), "%08x", hash_key(&key));
 		}
 		item->n_copies++;
 		item->newest = is_newer(e, item->newest) ? e : item->newest;
