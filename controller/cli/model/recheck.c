@@ -10,6 +10,18 @@ int recheck_refuse(struct cli *cli, const char *change)
 			"%s during the prompt; nothing was changed. Run the command again", change);
 }
 
+/* For a topic that is gone, the request itself has the right error. */
+static int compare_topic_ids(struct cli *cli, const struct view *shown, const struct view *now,
+			     const char *name)
+{
+	const struct image_topic *was = image_topic_named(shown->image, str_of(name));
+	const struct image_topic *is = image_topic_named(now->image, str_of(name));
+
+	if (!is || (was && uuid_eq(was->id, is->id)))
+		return CLI_OK;
+	return recheck_refuse(cli, arena_printf(&cli->mem, "a new topic %s was created", name).at);
+}
+
 int recheck_topics(struct cli *cli, enum metadata_need need, const struct view *shown,
 		   const char *const *names, int n)
 {
@@ -20,16 +32,8 @@ int recheck_topics(struct cli *cli, enum metadata_need need, const struct view *
 		return CLI_OK;
 	if ((code = view_load_with_need(cli, need, &now)))
 		return code;
-	/* For a topic that is gone, the request itself has the right error. */
-	for (int i = 0; !code && i < n; i++) {
-		const struct image_topic *was = image_topic_named(shown->image, str_of(names[i]));
-		const struct image_topic *is = image_topic_named(now.image, str_of(names[i]));
-
-		if (is && !(was && uuid_eq(was->id, is->id)))
-			code = recheck_refuse(
-				cli,
-				arena_printf(&cli->mem, "a new topic %s was created", names[i]).at);
-	}
+	for (int i = 0; !code && i < n; i++)
+		code = compare_topic_ids(cli, shown, &now, names[i]);
 	view_fini(&now);
 	return code;
 }
@@ -85,10 +89,11 @@ int recheck_topic_configs(struct cli *cli, const struct view *shown,
 	const char *name = changes->name;
 	const struct image_topic *was = image_topic_named(shown->image, str_of(name)), *is;
 	struct view now;
-	int code = recheck_topics(cli, METADATA_FOR_CHANGE, shown, &name, 1);
+	int code = CLI_OK;
 
-	if (code || cli_switch(cli, "yes") || (code = view_load_for_change(cli, &now)))
+	if (cli_switch(cli, "yes") || (code = view_load_for_change(cli, &now)))
 		return code;
+	code = compare_topic_ids(cli, shown, &now, name);
 	is = image_topic_named(now.image, str_of(name));
 	for (size_t i = 0; !code && was && is && i < changes->n_configs; i++) {
 		struct str key = str_of(changes->configs[i]->name);
