@@ -161,36 +161,50 @@ const struct replica_offsets *offsets_find(const struct offsets *o, const struct
 
 /* An epoch starts where the previous one ends.  Only the leader of the caller's metadata is asked:
  * another one may have a different history. */
+enum err offsets_query_epoch_end(struct cli *cli, const struct epoch_query *q,
+				 struct epoch_entry *end)
+{
+	struct offset_for_leader_epoch_request_partition partition = {
+		.partition = q->partition.partition,
+		.current_leader_epoch = q->current_epoch,
+		.leader_epoch = q->epoch,
+	};
+	struct offset_for_leader_epoch_request_topic topic = { q->partition.topic, &partition, 1 };
+	struct offset_for_leader_epoch_request in = { .replica_id = q->replica_id,
+						      .topics = &topic,
+						      .n_topics = 1 };
+	struct offset_for_leader_epoch_response out;
+	enum err e = cluster_request(
+		cli, q->broker,
+		requests_make_call(API_OFFSET_FOR_LEADER_EPOCH, EPOCH_VERSION, &in, &out),
+		ANSWER_MS);
+
+	*end = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
+	if (!e && out.n_topics == 1 && out.topics->n_partitions == 1 &&
+	    !out.topics->partitions->error_code)
+		*end = (struct epoch_entry){ out.topics->partitions->leader_epoch,
+					     out.topics->partitions->end_offset };
+	return e;
+}
+
 int64_t offsets_find_epoch_start(struct cli *cli, const struct image_topic *t, int32_t number,
 				 int32_t leader_epoch)
 {
 	const struct image_partition *p = image_partition(t, number);
-	struct offset_for_leader_epoch_request_partition partition = {
-		.partition = number,
-		.current_leader_epoch = p->leader_epoch,
-		.leader_epoch = i32_max(leader_epoch - 1, 0),
-	};
-	struct offset_for_leader_epoch_request_topic topic = { t->name, &partition, 1 };
-	struct offset_for_leader_epoch_request in = { .replica_id = -1,
-						      .topics = &topic,
-						      .n_topics = 1 };
-	struct offset_for_leader_epoch_response out;
+	struct epoch_query q = { .partition = { t->name, number },
+				 .broker = p->leader,
+				 .replica_id = -1,
+				 .current_epoch = p->leader_epoch,
+				 .epoch = i32_max(leader_epoch - 1, 0) };
+	struct epoch_entry end;
 
 	if (p->leader < 0)
 		return -1;
-	if (cluster_request(
-		    cli, p->leader,
-		    requests_make_call(API_OFFSET_FOR_LEADER_EPOCH, EPOCH_VERSION, &in, &out),
-		    ANSWER_MS)) {
+	if (offsets_query_epoch_end(cli, &q, &end)) {
 		dispatch_warn_silent(cli, p->leader);
 		return -1;
 	}
-	if (leader_epoch == 0)
-		return 0;
-	if (out.n_topics != 1 || out.topics->n_partitions != 1 ||
-	    out.topics->partitions->error_code)
-		return -1;
-	return out.topics->partitions->end_offset;
+	return leader_epoch == 0 ? 0 : end.start_offset;
 }
 
 /* ---- shown ----------------------------------------------------------------------------------- */

@@ -3,6 +3,7 @@
  * A leader is asked as a consumer for the high watermark and the start; every replica is asked as
  * a debugging consumer (replica id -2) for its own log end.  -1: no answer. */
 #pragma once
+#include "common/wire/leader_epoch.h"
 #include "controller/cli/client/view.h"
 #include "controller/cli/client/dispatch.h"
 
@@ -33,6 +34,13 @@ void offsets_load_selection(struct cli *, const struct view *, struct topic_sele
 			    struct offsets *);
 const struct replica_offsets *offsets_find(const struct offsets *, const struct image_topic *,
 					   int32_t number);
+
+struct epoch_query { /* an OffsetForLeaderEpoch request for one partition */
+	struct topic_partition partition;
+	int32_t broker, replica_id, current_epoch, epoch;
+};
+/* An error: the broker does not respond.  *end has EPOCH_NONE then, and after a refusal. */
+enum err offsets_query_epoch_end(struct cli *, const struct epoch_query *, struct epoch_entry *end);
 /* The first offset that a leader of this epoch wrote, or would have written; -1: unknown. */
 int64_t offsets_find_epoch_start(struct cli *, const struct image_topic *, int32_t number,
 				 int32_t leader_epoch);

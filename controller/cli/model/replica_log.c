@@ -1,11 +1,10 @@
 /* replica_log.c - see replica_log.h. */
 #include "controller/cli/model/replica_log.h"
 #include "controller/cli/client/dispatch.h"
+#include "controller/cli/model/offsets.h"
 #include "controller/cli/offline/segments.h"
-#include "kafka/offset_for_leader_epoch.h"
 
 #define ASK_MS 2000
-#define EPOCH_VERSION 4
 
 void replica_log_init(struct replica_log *log, struct topic_partition partition, int32_t broker)
 {
@@ -28,27 +27,12 @@ query_offset(struct cli *cli, const struct replica_log *log, int64_t time)
 static struct epoch_entry query_epoch_end(struct cli *cli, const struct replica_log *log,
 					  int32_t epoch)
 {
-	struct offset_for_leader_epoch_request_partition partition = {
-		.partition = log->partition.partition,
-		.current_leader_epoch = -1,
-		.leader_epoch = epoch,
-	};
-	struct offset_for_leader_epoch_request_topic topic = { log->partition.topic, &partition,
-							       1 };
-	struct offset_for_leader_epoch_request in = { .replica_id = EPOCH_INSPECTOR_ID,
-						      .topics = &topic,
-						      .n_topics = 1 };
-	struct offset_for_leader_epoch_response out;
+	struct epoch_query q = { log->partition, log->broker, EPOCH_INSPECTOR_ID, EPOCH_NONE,
+				 epoch };
+	struct epoch_entry end;
 
-	if (cluster_request(
-		    cli, log->broker,
-		    requests_make_call(API_OFFSET_FOR_LEADER_EPOCH, EPOCH_VERSION, &in, &out),
-		    ASK_MS) ||
-	    out.n_topics != 1 || out.topics->n_partitions != 1 ||
-	    out.topics->partitions->error_code)
-		return (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
-	return (struct epoch_entry){ out.topics->partitions->leader_epoch,
-				     out.topics->partitions->end_offset };
+	(void)offsets_query_epoch_end(cli, &q, &end);
+	return end;
 }
 
 /* The largest epoch up to `epoch` that has records, and its end. */
@@ -112,22 +96,26 @@ bool replica_log_is_newer(const struct replica_log *log, const struct replica_lo
 }
 
 /* As a follower does it (KIP-279): go back to the last epoch that both logs have. */
-int64_t replica_log_find_divergence(struct cli *cli, const struct replica_log *log,
-				    const struct replica_log *newer)
+bool replica_log_find_divergence(struct cli *cli, const struct replica_log *log,
+				 const struct replica_log *newer, int64_t *offset)
 {
 	struct epoch_entry own = { log->last_epoch, log->end };
 
+	*offset = log->end;
 	while (own.epoch != EPOCH_NONE && own.epoch != newer->last_epoch) {
 		struct epoch_entry other = find_epoch_end(cli, newer, own.epoch), earlier;
 
 		if (other.epoch == EPOCH_NONE)
-			break;
-		if (other.epoch >= own.epoch)
-			return i64_min(own.start_offset, other.start_offset);
+			return false;
+		if (other.epoch >= own.epoch) {
+			*offset = i64_min(own.start_offset, other.start_offset);
+			return true;
+		}
 		earlier = find_epoch_end(cli, log, other.epoch);
 		if (earlier.epoch == EPOCH_NONE || earlier.epoch > other.epoch)
-			break;
+			return false;
 		own = earlier;
+		*offset = own.start_offset;
 	}
-	return own.start_offset;
+	return own.epoch != EPOCH_NONE;
 }

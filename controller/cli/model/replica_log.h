@@ -22,7 +22,7 @@ must_check bool replica_log_query(struct cli *, struct replica_log *);
 must_check bool replica_log_read(struct cli *, struct replica_log *, const char *dir);
 /* Raft's order: the later epoch wins, then the longer log. */
 bool replica_log_is_newer(const struct replica_log *, const struct replica_log *than);
-/* The offset up to which `log` has the records of `newer`.  If an epoch is not known, the logs are
- * assumed to agree. */
-int64_t replica_log_find_divergence(struct cli *, const struct replica_log *log,
-				    const struct replica_log *newer);
+/* Finds the offset up to which `log` has the records of `newer`.  False: an epoch is not known, and
+ * *offset assumes that the logs agree in it. */
+must_check bool replica_log_find_divergence(struct cli *, const struct replica_log *log,
+					    const struct replica_log *newer, int64_t *offset);

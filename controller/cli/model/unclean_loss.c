@@ -75,6 +75,16 @@ static struct image_ids measure_logs(struct cli *cli, const struct view *v,
 	return out->missing;
 }
 
+static void warn_uncompared(struct cli *cli, const struct replica_log *a,
+			    const struct replica_log *b)
+{
+	fprintf(stderr,
+		"warning: %s: the leader epochs of brokers %d and %d could not be compared, so the "
+		"longer log wins, even if its end was never committed\n",
+		cli_name_partition(cli, a->partition.topic, a->partition.partition), a->broker,
+		b->broker);
+}
+
 static void compare_logs(struct cli *cli, const struct image_partition *p, struct replica_log *logs,
 			 const struct image_ids *live, struct candidates *out)
 {
@@ -88,8 +98,11 @@ static void compare_logs(struct cli *cli, const struct image_partition *p, struc
 			newest = log;
 	}
 	for (const struct replica_log *log = logs; log < logs + p->replicas.n; log++) {
-		int64_t valid_end = replica_log_find_divergence(cli, log, newest);
+		int64_t valid_end;
 
+		if (!replica_log_find_divergence(cli, log, newest, &valid_end) && log != newest &&
+		    log->newest_ms >= 0 && newest->newest_ms >= 0)
+			warn_uncompared(cli, log, newest);
 		out->best_end = i64_max(out->best_end, valid_end);
 		out->best_newest_ms = i64_max(out->best_newest_ms, log->newest_ms);
 		if (image_ids_has(live, log->broker))
