@@ -3,6 +3,7 @@
  * A change of the log may fail the partition, which then leaves: mp->partition is NULL. */
 #include <stdio.h>
 
+#include "broker/log/holes.h"
 #include "broker/mirror/fetch_priv.h"
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/serve/append_mirrored.h"
@@ -24,6 +25,13 @@ static enum err read_header(void *arg, int64_t offset, struct batch *b)
 	return remote_lookup_read_header(arg, offset, b);
 }
 
+/* After a kill, or on a former follower, compacted_to may be too low. */
+static int64_t find_compaction_bound(const struct partition *p)
+{
+	return plog_was_compacted(p->log) ? plog_segment_base(p->log, plog_end(p->log))
+					  : p->compacted_to;
+}
+
 struct copy_view fetch_make_view(struct mirror_partition *mp)
 {
 	struct partition *p = mp->partition;
@@ -37,7 +45,7 @@ struct copy_view fetch_make_view(struct mirror_partition *mp)
 		.n_missing = partition_count_missing(p),
 		.end = end,
 		.high_watermark = p->replica.high_watermark,
-		.compacted_to = p->compacted_to,
+		.compacted_to = find_compaction_bound(p),
 		.epochs = &p->epochs,
 		.delete_retention_ms = is_source_compacted ? p->conf.delete_retention_ms : -1,
 		.gap_end = m->gap_end,

@@ -602,6 +602,7 @@ static void opened(struct open_job *j)
 	p->compacted_to = j->found && j->left == LEFT_OURS
 				  ? i64_min(j->found->compacted_to, plog_end(p->log))
 				  : 0;
+	p->doubts_compacted_to = !j->options.clean;
 	load_reconcile(j);
 	if ((j->err = j->producers_err))
 		return;

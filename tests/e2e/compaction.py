@@ -8,6 +8,7 @@ import signal
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, KafkaError, TopicPartition
@@ -360,6 +361,35 @@ def a_round_that_a_restart_ended_is_started_again():
             c.weir("configs", "set", "brokers/1", "log.cleaner.io.max.bytes.per.second=-1")
             said = asked.communicate(timeout=60 * PATIENCE)[0]
         expect(asked.returncode == 0 and " compacted " in said and " 4990 " in said, said)
+
+
+@test
+def an_outdated_checkpoint_brings_no_deleted_key_back():
+    """A kill leaves such a checkpoint if the replica has just fetched its log again."""
+    def compact():
+        send_ok(p, "t", b"filler", key=b"other")
+        c.weir("topics", "compact", "t", check=False)    # broker 2 may be down
+
+    for stops_again in (False, True):
+        with Cluster(2) as c:
+            c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact", min_cleanable_dirty_ratio=1,
+                     delete_retention_ms=1)
+            p = producer(c)
+            send_ok(p, "t", b"secret", key=b"gone")
+            c.kill(2)
+            c.wait_isr("t", [1])
+            send_ok(p, "t", None, key=b"gone")
+            compact()    # gives the tombstone its delete horizon
+            c.restart(2)
+            c.wait_isr("t", [1, 2])
+            c.kill(2)
+            Path(c.log_dir(2, "t", 0)).with_name("cleaner-offset-checkpoint").write_text("0\n1\nt 0 3\n")
+            for _ in range(1 + stops_again):
+                c.restart(2)
+                c.wait_isr("t", [1, 2])
+            compact()
+            for broker, _, table in read_each_replica(c, "t"):
+                expect_eq(alive(table), {"other": "filler"}, f"the table of broker {broker}")
 
 
 @test

@@ -22,7 +22,7 @@ struct copy_view {
 	int64_t local_start;  /* earlier records are only in the object store */
 	int64_t n_missing;    /* offsets before local_start that neither tier has */
 	int64_t end;          /* where the log continues; after a skip, beyond its last batch */
-	int64_t compacted_to; /* here */
+	int64_t compacted_to; /* here, at most */
 	const struct epoch_cache *epochs; /* from local_start on */
 	int64_t delete_retention_ms; /* -1: the topic is not compacted */
 	int64_t gap_end;             /* records below it may be missing; or MIRROR_NO_GAP */

@@ -127,6 +127,11 @@ int64_t partition_last_stable(const struct partition *p)
 	return first < 0 ? hw : i64_min(i64_max(first, p->replica.log_start), hw);
 }
 
+int64_t partition_get_clean_end(const struct partition *p)
+{
+	return p->doubts_compacted_to ? 0 : p->compacted_to;
+}
+
 struct epoch_entry partition_find_epoch_end(const struct partition *p, int32_t epoch)
 {
 	return p->mirroring.is_copy ? epoch_cache_end_in_copy(&p->epochs, epoch, p->replica.log_end)

@@ -184,6 +184,7 @@ struct partition {
 	struct move *move;      /* to another log directory, or NULL (move.h) */
 	bool is_swapping;       /* its move is changing its path: no job may start on that */
 	int64_t compacted_to;   /* each key once below; cleaner-offset-checkpoint */
+	bool doubts_compacted_to; /* see partition_get_clean_end */
 	struct compact_note *compact; /* or NULL (compacting.h) */
 	struct tier_task *tier_task;  /* while it leads a tiered partition, or NULL */
 	struct scrubbed scrubbed;
@@ -247,6 +248,10 @@ enum kerr partition_refusal(const struct partition *);
 /* What readers of committed data may see: below the high watermark, and below the first transaction
  * that is not decided. */
 int64_t partition_last_stable(const struct partition *);
+/* The offset below which each key occurs once.  After a kill that is 0, until the next compaction:
+ * the checkpoint may be that of records which were removed and fetched again, and compaction would
+ * drop a tombstone among them without dropping its key's older values. */
+int64_t partition_get_clean_end(const struct partition *);
 /* Where a leader epoch ends in this log, for a follower or a consumer that has seen it. */
 struct epoch_entry partition_find_epoch_end(const struct partition *, int32_t epoch);
 /* Before it leads: raises the high watermark to an offset that is known to be committed. */

@@ -72,7 +72,7 @@ static void begin_round(struct compact_run *r)
 	int64_t threads = i64_max(c->cleaner_threads, 1);
 	struct compact_note *note = compacting_note(p);
 	struct compact_order o = {
-		.bounds = { .from = p->compacted_to,
+		.bounds = { .from = partition_get_clean_end(p),
 			    .most = i64_min(partition_last_stable(p), aborts_told_to(p)),
 			    .min_lag_ms = p->conf.min_compaction_lag_ms,
 			    .now_ms = env_wall_ms(p->shard->env) },
@@ -100,6 +100,7 @@ static void begin_round(struct compact_run *r)
 		return;
 	}
 	note->counts = r->round->counts;
+	note->truncated_to = plog_end(p->log);
 	begin_slice(r);
 }
 
@@ -360,7 +361,8 @@ static void note_success(struct partition *p, const struct compaction *c)
 {
 	struct compact_note *n = p->compact;
 
-	p->compacted_to = i64_min(c->upto, plog_end(p->log));
+	p->compacted_to = i64_min(c->upto, n->truncated_to);
+	p->doubts_compacted_to = false;
 	n->err = ERR_OK;
 	n->n_failures = 0;
 	n->records_gone += c->counts.records_gone;

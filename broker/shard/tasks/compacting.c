@@ -366,7 +366,10 @@ static void look_at(struct partition *p, struct candidate *best)
 
 enum err compacting_extent(struct partition *p, struct compact_extent *out)
 {
-	struct compact_bounds b = { .from = p->compacted_to,
+	/* A doubt alone starts no round, or every kill would have all logs read again at once. */
+	bool is_wanted = p->compact && p->compact->is_wanted;
+	struct compact_bounds b = { .from = is_wanted ? partition_get_clean_end(p)
+						      : p->compacted_to,
 				    .most = i64_min(partition_last_stable(p), aborts_told_to(p)),
 				    .min_lag_ms = p->conf.min_compaction_lag_ms,
 				    .now_ms = env_wall_ms(p->shard->env) };
@@ -382,9 +385,10 @@ static bool is_overdue(struct partition *p, const struct compact_extent *extent)
 
 void compacting_note_truncation(struct partition *p, int64_t offset)
 {
-	(void)offset;
-	if (p->compact)
-		p->compact->oldest_at = -1;
+	if (!p->compact)
+		return;
+	p->compact->oldest_at = -1;
+	p->compact->truncated_to = i64_min(p->compact->truncated_to, offset);
 }
 
 int64_t compacting_get_spare_bytes(const struct partition *p)

@@ -21,6 +21,7 @@ struct compact_note {
 	bool is_rolling;         /* for that request */
 	int64_t requested_ms;    /* monotonic */
 	int64_t oldest_at, oldest_ms; /* the first dirty offset and its time; -1: not read */
+	int64_t truncated_to; /* since the round began: it has not seen the records from here on */
 	int64_t bytes_then, end_then; /* of the log; bytes -1: this process was never asked */
 	int64_t records_gone;    /* since then */
 	int64_t ended_ms;        /* of the last round, wall clock; 0: none */

@@ -89,7 +89,7 @@ static struct scrub_order order_for(const struct scrub_run *r)
 	int64_t from = r->is_urgent ? p->scrubbed.suspect : p->scrubbed.next;
 	struct scrub_order o = { .from = i64_max(from, plog_start(p->log)),
 				 .bound = i64_min(p->replica.high_watermark, aborts_told_to(p)),
-				 .clean_to = p->compacted_to,
+				 .clean_to = partition_get_clean_end(p),
 				 .n_epochs = p->epochs.n,
 				 .n_aborted = p->aborted.n };
 
