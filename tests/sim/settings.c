@@ -383,12 +383,9 @@ static void fit(struct swarm *s, const struct setting *v, int n)
 		s->producers = s->topics;
 	if (!has(v, n, "topics"))
 		lower(&s->topics, s->producers);
-	/* What an unclean election takes may be a marker, or the last record of a key: nothing can
-	 * be said of transactions and tables. */
+	/* Many rules of transactions and tables do not hold after an unclean election. */
 	if ((has(v, n, "writers") || (has(v, n, "keys") && s->keys > 0)) && !has(v, n, "unclean"))
 		s->is_unclean = false;
-	if (s->is_unclean)
-		s->writers = s->keys = 0;
 	if (s->is_tiered && !has(v, n, "keys"))
 		s->keys = 0;
 	if (!has(v, n, "txn-ids"))
@@ -416,12 +413,6 @@ bool settings_apply(struct swarm *s, const struct setting *v, int n, char *why, 
 			say_wanted(&v[i], why, cap);
 			return false;
 		}
-	if (s->is_unclean && has(v, n, "unclean") && s->keys > 0 && has(v, n, "keys")) {
-		snprintf(why, cap,
-			 "--keys needs --unclean no: a compacted topic that may lose records "
-			 "cannot be checked");
-		return false;
-	}
 	fit(s, v, n);
 	if (s->rf > s->brokers)
 		snprintf(why, cap, "--rf %d needs as many brokers; there are %d", s->rf,

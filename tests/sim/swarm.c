@@ -201,7 +201,7 @@ static void draw_txns(struct swarm *s, uint64_t seed)
 	s->txn_timeout_ms = prng_chance(p, 1, 2) ? between(p, 500, 5000) : 20000;
 	s->every_us[FAULT_FALL] = maybe(p, SECOND / 2);
 	s->every_us[FAULT_DOZE] = maybe(p, SECOND / 2);
-	if (!prng_chance(p, 1, 3) || s->is_unclean)
+	if (!prng_chance(p, 1, 3))
 		s->writers = 0;
 }
 
@@ -223,7 +223,7 @@ static void draw_tables(struct swarm *s, uint64_t seed)
 
 	prng_seed(p, seed ^ 0x7ab1e);
 	s->tombstone_ms = between(p, 50, 2000);
-	if (!prng_chance(p, 1, 5) || s->is_unclean)
+	if (!prng_chance(p, 1, 5))
 		return;
 	s->keys = keys[prng_below(p, ARRAY_LEN(keys))];
 	s->roll_ms = between(p, 50, 1000);

@@ -142,11 +142,18 @@ static void check_change(struct spot *s)
 /* After a start and after an exchange.  Reading opens files: not while those are counted. */
 static void check_rewriting(struct spot *s)
 {
+	struct view *v = s->view;
 	int64_t bytes = plog_bytes(s->p->log);
+	bool is_rewritten = bytes < v->bytes || v->bytes == 0;
+	int32_t epoch = s->p->replica.leader_epoch;
 
-	if ((bytes < s->view->bytes || s->view->bytes == 0) && !s->c->is_at_rest)
+	v->bytes = bytes;
+	if (s->c->is_at_rest)
+		return;
+	if (!s->topic->is_unclean && is_rewritten)
 		check_table_whole(s);
-	s->view->bytes = bytes;
+	if (s->topic->is_unclean && v->compared_until_epoch <= epoch && check_table_copy(s))
+		v->compared_until_epoch = epoch + 1;
 }
 
 static void check_replica(struct cluster *c, int broker, struct sim_topic *t, int number)
@@ -343,6 +350,8 @@ static void restart_truth(struct spot *s)
 	}
 	truth->high_watermark = truth->n = truth->local_start = s->p->replica.log_start;
 	truth->log_start = spot_get_start(s);
+	truth->n_txns = 0;
+	truth->lacks_txns |= truth->n > truth->base;
 	truth->base = i64_min(truth->base, truth->n);
 	if (truth->n - truth->base > truth->cap) /* the last one began far below */
 		truth->base = truth->n;

@@ -44,6 +44,9 @@ void truth_skip_unseen(struct truth *, int64_t to);
 void check_table_committed(struct spot *);
 void check_table_whole(struct spot *);
 
+/* check_copies.c: 65.  False: it is not a follower in the ISR, or its leader cannot be read now. */
+bool check_table_copy(const struct spot *);
+
 /* check_retention.c: 72.  Call it before the view forgets deleted batches. */
 void check_retention(const struct spot *);
 

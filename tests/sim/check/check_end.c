@@ -48,10 +48,12 @@ static void check_replica_at_end(struct spot *s)
 		spot_broken(s, 3, "the high watermark is %lld, the end %lld, committed is %lld",
 			    (long long)r->high_watermark, (long long)r->log_end,
 			    (long long)s->truth->n);
-	if (is_table(s->c, s->topic))
-		check_table_whole(s);
-	else
+	if (!is_table(s->c, s->topic))
 		check_bytes(s);
+	else if (s->topic->is_unclean)
+		(void)check_table_copy(s);
+	else
+		check_table_whole(s);
 	check_index(s, true);
 	check_places(s);
 }

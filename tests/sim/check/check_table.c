@@ -16,6 +16,11 @@ void check_table_committed(struct spot *s)
 	struct truth *truth = s->truth;
 	struct batch b;
 
+	if (truth->is_unclean) { /* see check_copies.c */
+		if (r->role == REPLICA_LEADER && r->leader_epoch == truth->newest_epoch)
+			truth_skip_unseen(truth, r->high_watermark);
+		return;
+	}
 	if (truth->n < r->log_start)
 		truth_skip_unseen(truth, r->log_start);
 	while (truth->n < r->high_watermark) {

@@ -40,7 +40,9 @@ int32_t check_txn_batch(const struct spot *s, const struct batch *b, uint64_t fi
 	if (i >= 0) {
 		truth->txns[i].marker = b->base_offset;
 		truth->txns[i].is_committed = m.is_commit;
-		sim_txn_marked(s->c, truth->txns[i].value, m.is_commit);
+		/* A commit whose marker was lost is aborted if its coordinator has forgotten it. */
+		if (m.is_commit || !truth->is_unclean)
+			sim_txn_marked(s->c, truth->txns[i].value, m.is_commit);
 	}
 	return i;
 }
@@ -68,9 +70,11 @@ void check_stable(const struct spot *s)
 	int64_t said = partition_last_stable(s->p);
 	int64_t least = first_unstable(s, r->high_watermark), most = first_unstable(s, r->log_end);
 
-	if (s->truth->lacks_txns || s->truth->is_unclean || s->p->doubts_producers ||
-	    r->role != REPLICA_LEADER)
+	if (s->truth->lacks_txns || s->p->doubts_producers || r->role != REPLICA_LEADER ||
+	    (s->truth->is_unclean && r->leader_epoch != s->truth->newest_epoch))
 		return;
+	if (s->truth->is_unclean && s->truth->n < r->log_end) /* later markers are not known yet */
+		most = r->high_watermark;
 	if (said < least || said > most)
 		spot_broken(s, 47,
 			    "readers of committed data get what is below %lld, %lld is stable; the "

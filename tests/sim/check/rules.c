@@ -70,9 +70,10 @@ static const struct rule rules[] = {
 	{ 53, "the indexes find what a scan finds" },
 	{ 55, "an idle cluster opens no more files and takes no more memory" },
 	{ 56, "in the end a replica lies in one log directory" },
-	/* compaction: table.c, check_table.c */
+	/* compaction: table.c, check_table.c, check_copies.c */
 	{ 63, "compaction keeps the last record of each key, and every consumer gets it" },
 	{ 64, "a tombstone or a marker stays as long as the records that it refers to" },
+	{ 65, "after an unclean election, the replicas in the ISR have the same table" },
 	/* full disks: full_disks.c */
 	{ 79, "a full disk fails no log directory, and a stalled follower stays out of the ISR" },
 	{ 80, "with all disks at the reserve, offsets are committed and transactions end" },

@@ -53,7 +53,9 @@ static bool is_owed(const struct sim_share_partition *p, int64_t offset)
 
 	if (offset < truth->highest_start || truth->may_lag)
 		return false;
-	if (truth->is_unclean || offset >= truth->n)
+	if (truth->is_unclean) /* the truth cannot tell which offsets have such a record */
+		return !is_table(c, get_topic(p)) && c->n_ids_of_txns == 0;
+	if (offset >= truth->n)
 		return true;
 	f = truth_at(truth, offset);
 	if (f->base_offset == UNSEEN || f->is_marker ||

@@ -38,6 +38,7 @@ struct view {                  /* what was last seen of a replica */
 	uint32_t isr, maximal; /* bit i: broker id i */
 	int32_t n_isr, min_isr;
 	int64_t bytes;              /* of a table's log */
+	int32_t compared_until_epoch; /* rule 65 was checked in the leader epoch before it */
 	int64_t verified;           /* equal to the truth below it */
 	struct seen_batch *batches; /* in the log, in order; the first ones may be deleted */
 	int32_t n_batches, cap_batches;

@@ -90,6 +90,12 @@ uint64_t sim_txn_add(struct sim_id *id, int txn, int topic, int partition)
 
 /* ---- what becomes of it --------------------------------------------------------------------- */
 
+/* An unclean election lowers the group's offset, which then tells nothing about transactions. */
+static bool may_rewind(const struct sim_id *id)
+{
+	return id->cluster->topic[0].is_unclean;
+}
+
 static void decide(struct sim_id *id, int txn, enum sim_fate fate, const char *who)
 {
 	struct sim_txn *t = &id->v[txn];
@@ -103,7 +109,7 @@ static void decide(struct sim_id *id, int txn, enum sim_fate fate, const char *w
 	t->fate = fate;
 	if (fate != FATE_COMMITTED || !id->moves)
 		return;
-	if (t->from != id->done)
+	if (t->from != id->done && !may_rewind(id))
 		rule_broken(49, "%s: %lld to %lld of the tape are committed, and before it %lld",
 			    id->name, (long long)t->from, (long long)t->to, (long long)id->done);
 	id->done = t->to;
@@ -128,6 +134,10 @@ bool sim_txn_is_decided(const struct sim_id *id, int txn)
 void sim_id_fetched(struct sim_id *id, int64_t offset)
 {
 	offset = i64_max(offset, 0);
+	if (may_rewind(id)) {
+		id->done = offset;
+		return;
+	}
 	for (int i = 0; i < id->n; i++)
 		if (id->v[i].fate == FATE_ASKED && id->v[i].from == id->done &&
 		    id->v[i].to == offset)
@@ -208,8 +218,9 @@ static bool may_be_deleted(const struct cluster *c, const struct sim_txn *t, int
 	const struct sim_topic *topic = &c->topic[t->at[record].topic];
 	const struct truth *truth = &topic->truth[t->at[record].partition];
 
-	return truth->log_start > 0 &&
-	       (t->at[record].offset < 0 || t->at[record].offset < truth->log_start);
+	return topic->is_unclean ||
+	       (truth->log_start > 0 &&
+		(t->at[record].offset < 0 || t->at[record].offset < truth->log_start));
 }
 
 static void check_id_end(struct cluster *c, const struct sim_id *id)

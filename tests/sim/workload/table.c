@@ -66,7 +66,9 @@ void table_passed_over(struct cluster *c, const struct sim_topic *t, int partiti
 {
 	const struct truth *truth = &t->truth[partition];
 
-	for (int64_t at = i64_max(from, truth->log_start); at < to && !t->may_go; at++) {
+	if (t->may_go || t->is_unclean)
+		return;
+	for (int64_t at = i64_max(from, truth->log_start); at < to; at++) {
 		const struct fact *f = at < truth->n ? truth_at(truth, at) : NULL;
 
 		if (f && (f->base_offset == UNSEEN || f->is_marker))
