@@ -49,6 +49,7 @@ def replicas_move_by_plan():
         throttled = c.weir("configs", "get", "brokers/1").stdout + c.weir("configs", "get", "topics/t").stdout
         expect("throttled" not in throttled, throttled)
         expect_eq(c.weir("replicas", "status").stdout, "no reassignment is in progress\n", "status")
+        expect("would move" in c.weir("brokers", "undrain", "3", "--dry-run").stdout, "the dry run of an undrain")
         c.weir("brokers", "undrain", "3", timeout=60)
         expect(any(3 in r for r in replicas(c, "t")), f"after the undrain {replicas(c, 't')}")
         c.weir("replicas", "set-factor", "t", "2", timeout=60)

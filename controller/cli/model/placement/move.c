@@ -38,7 +38,9 @@ static void fill(struct cli *cli, const struct plan *plan, bool cancel,
 				image_ids_make_message(&cli->mem, &plan->v[i].planned_from);
 	}
 	reassign->has_avoids_drained = true;
-	reassign->avoids_drained = plan->kind != PLAN_LISTED;
+	/* The dry run of an undrain leaves its broker drained. */
+	reassign->avoids_drained = plan->kind != PLAN_LISTED &&
+				   !(plan->kind == PLAN_UNDRAIN && cli_switch(cli, "dry-run"));
 	reassign->has_timeout_ms = true;
 	reassign->timeout_ms = (int32_t)cli->timeout_ms;
 }
