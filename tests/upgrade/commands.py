@@ -61,6 +61,18 @@ def commands_flags_and_exit_codes_are_still_there():
     expect_eq([n for n in names if n not in NOW[""]], [], "other names that are gone")
 
 
+@test
+def new_columns_follow_the_released_ones():
+    """Scripts read CSV by position. TopicDescriptions is nested, and has no CSV."""
+    def list_fields(sections):
+        shapes = re.findall(r"(\w+)\[(\w+:[^`]*)`", "".join(sections.values()))
+        return {kind: re.findall(r"(\w+):", fields) for kind, fields in shapes if kind != "TopicDescriptions"}
+
+    old, now = list_fields(OLD), list_fields(NOW)
+    expect(len(old) > 30, f"only {len(old)} tables in the released reference")
+    expect_eq([kind for kind, fields in old.items() if now[kind][:len(fields)] != fields], [], "tables whose columns moved")
+
+
 def released_tests(name):
     """The released tests of the command, with the released reference: what they call and expect is what
     scripts do.  More fields than they know are no fault."""

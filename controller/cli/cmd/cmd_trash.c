@@ -88,13 +88,13 @@ static void add_row(struct out *o, const struct view *v, const struct trash_item
 		out_duration(o, expires_in_ms);
 	else
 		out_none(o);
-	out_known(o, item->kind == TRASH_KIND_TAIL ? item->newest->partition : -1);
-	out_known(o, item->kind == TRASH_KIND_TAIL ? item->newest->start : -1);
 	uuid_text(item->topic_id, topic_id);
 	if (uuid_is_zero(item->topic_id))
 		out_none(o);
 	else
 		out_z(o, topic_id);
+	out_known(o, item->kind == TRASH_KIND_TAIL ? item->newest->partition : -1);
+	out_known(o, item->kind == TRASH_KIND_TAIL ? item->newest->start : -1);
 }
 
 static void print_items(struct cli *cli, const struct view *v, const struct trash_list *list)
@@ -109,9 +109,9 @@ static void print_items(struct cli *cli, const struct view *v, const struct tras
 		{ "BROKERS", "brokers", OUT_LEFT },
 		{ "REMOVED", "removed", OUT_LEFT },
 		{ "EXPIRES IN", "expires_in_ms", OUT_RIGHT },
+		{ "TOPIC ID", "topic_id", OUT_WIDE },
 		{ "OF PARTITION", "partition", OUT_RIGHT },
 		{ "FROM", "from", OUT_RIGHT },
-		{ "TOPIC ID", "topic_id", OUT_WIDE },
 	};
 	struct out o;
 
@@ -388,7 +388,7 @@ int cmd_topics_undelete(struct cli *cli)
 
 #define JSON_TRASH_ITEMS                                                                           \
 	"TrashList[id:str topic:str reason:str partitions:int records:int bytes:int "              \
-	"brokers:[int] removed:str? expires_in_ms:int? partition:int? from:int? topic_id:str?]"
+	"brokers:[int] removed:str? expires_in_ms:int? topic_id:str? partition:int? from:int?]"
 
 const struct cmd trash_commands[] = {
 	{ "trash list", "[TOPIC]", 0, 1, "list the deleted data that can still be restored",
