@@ -6,6 +6,7 @@
 #include "controller/cli/client/link.h"
 
 #define OLDER_RELEASE "it runs an older release, which has no audit log"
+#define OLDER_RELAY "the brokers that could forward the request run an older release"
 
 struct audited_node {
 	const char *name;
@@ -42,6 +43,9 @@ static int read_page(struct cli *cli, const struct audited_node *node, Weir__Sea
 					 c ? "it does not respond" : part.problem);
 	} else if (out.error_code == KERR_NETWORK_EXCEPTION) {
 		return fail_node(cli, node, CLI_UNREACHABLE, cli_z(cli, out.error_message));
+	} else if (out.error_code == KERR_INVALID_REQUEST && c &&
+		   node->broker == CLUSTER_ANY_BROKER) {
+		return fail_node(cli, node, CLI_FAILED, OLDER_RELAY);
 	} else if (out.error_code && out.error_code != KERR_INVALID_REQUEST) {
 		return cli_fail_code(cli, out.error_code, out.error_message,
 				     "cannot search the audit log of %s", node->name);
