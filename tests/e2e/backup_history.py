@@ -7,10 +7,12 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import shape
+from lib.clients import producer, values
 from lib.cluster import NEVER_FENCED, Cluster, expect, expect_eq, main, test, wait_for
 from lib.records import SMALL, consume, number_lines, produce, start
 
 CONF = {**SMALL["conf"], "share.coordinator.state.topic.num.partitions": 1}
+EPOCH_S = 1_700_000_000
 
 
 def backup(c, verb, *args, code=0, says=""):
@@ -175,6 +177,22 @@ def a_restore_to_a_time_names_the_generation_with_deleted_records():
         backup(c, "create")
         time = backup(c, "list")["items"][0]["time"]
         backup(c, "restore", "t", "--as", "back", "--until", time, says="--generation 1 has them")
+
+
+@test
+def trimmed_records_of_a_saved_batch_neither_stop_a_restore_nor_reach_its_trash():
+    with Cluster(**SMALL) as c:
+        c.create("t", rf=1, retention_ms=-1)
+        p = producer(c, linger_ms=1000)
+        for batch in ((1, 50, 2), (3, 60)):
+            for second in batch:
+                p.produce("t", b"%d" % second, partition=0, timestamp=(EPOCH_S + second) * 1000)
+            p.flush()
+        c.weir("topics", "trim", "t", "--before", "2", "--purge", "--yes")
+        backup(c, "create")
+        backup(c, "restore", "t", "--as", "back", "--until", f"@{(EPOCH_S + 10) * 1000}")
+        expect_eq(values(c, "back"), [b"2", b"3"], "the records")
+        expect_eq(c.json("trash", "list")["items"], [], "the trash")
 
 
 @test

@@ -15,6 +15,7 @@
 #include "broker/shard/trash/trash.h"
 #include "broker/shard/trash/trash_put.h"
 #include "common/base/log.h"
+#include "common/meta/restoring.h"
 #include "common/meta/topic_names.h"
 
 /* A follower's clock and log lag a little behind its leader's. */
@@ -158,6 +159,14 @@ static int64_t count_bytes_left(const struct partition *p, int64_t offset)
 	       plog_bytes_between(p->log, remote ? remote->end : offset, plog_end(p->log));
 }
 
+/* The restore of a backup ends with a trim to the saved log start. */
+static bool is_being_restored(const struct partition *p)
+{
+	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
+
+	return t && restore_is_running(image_topic_config(t, STR(RESTORE_CONFIG)));
+}
+
 /* The records below `offset` need no entry in the trash if all are older than the result.
  *
  * A follower is not told why its leader's log start has moved.  It is routine if a coordinator has
@@ -169,6 +178,8 @@ static int64_t find_routine_time(const struct partition *p, int64_t offset, stru
 	int64_t left = count_bytes_left(p, offset), before_ms;
 
 	if (decide(p, d) != DISCARD_TO_TRASH || offset <= plog_start(p->log))
+		return ALWAYS_ROUTINE;
+	if (get_trash_reason(d) != WEIR__TRASH_REASON__TRASH_TRUNCATED && is_being_restored(p))
 		return ALWAYS_ROUTINE;
 	if (get_trash_reason(d) != WEIR__TRASH_REASON__TRASH_LEADER_LOG_START)
 		return NEVER_ROUTINE;

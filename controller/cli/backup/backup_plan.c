@@ -85,7 +85,8 @@ static void keep_early_records(const struct planning *p, const struct batch *b, 
 	early->n_records = 0;
 	early->max_timestamp_ms = -1;
 	record_walk_init(&walk, b, (const uint8_t *)records->at, records->n);
-	while (record_walk_next(&walk, &r) && r.timestamp_ms <= p->until_ms) {
+	while (record_walk_next(&walk, &r) &&
+	       (r.offset < p->start || r.timestamp_ms <= p->until_ms)) {
 		early->n_records++;
 		early->last_offset_delta = (int32_t)(r.offset - b->base_offset);
 		early->max_timestamp_ms = i64_max(early->max_timestamp_ms, r.timestamp_ms);
@@ -93,7 +94,8 @@ static void keep_early_records(const struct planning *p, const struct batch *b, 
 	}
 }
 
-static void split_batch(struct planning *p, const struct batch *b)
+/* False: only trimmed records are too late, so the batch stays whole. */
+static bool split_batch(struct planning *p, const struct batch *b)
 {
 	struct str body = { (const char *)b->at + BATCH_HEADER_BYTES,
 			    (size_t)b->size - BATCH_HEADER_BYTES };
@@ -101,6 +103,7 @@ static void split_batch(struct planning *p, const struct batch *b)
 	int codec = b->attributes & BATCH_CODEC_MASK;
 	struct codec_buf plain, packed;
 	struct batch early = { 0 };
+	bool is_split;
 
 	backup_buffer_init(&plain);
 	backup_buffer_init(&packed);
@@ -108,7 +111,8 @@ static void split_batch(struct planning *p, const struct batch *b)
 	body = (struct str){ (const char *)plain.at, plain.n };
 	if (!p->is_unreadable)
 		keep_early_records(p, b, &body, &early);
-	if (early.n_records > 0 && batch_last_offset(&early) >= p->start) {
+	is_split = p->is_unreadable || b->base_offset >= p->start || early.n_records < b->n_records;
+	if (is_split && early.n_records > 0 && batch_last_offset(&early) >= p->start) {
 		p->is_unreadable =
 			codec_compress(codecs, codec, CODEC_LEVEL_DEFAULT, body, &packed) != ERR_OK;
 		add_to_tail(p, &early, (struct str){ (const char *)packed.at, packed.n });
@@ -118,6 +122,7 @@ static void split_batch(struct planning *p, const struct batch *b)
 	codec_buf_fini(&plain);
 	codec_buf_fini(&packed);
 	codec_state_free(codecs);
+	return is_split;
 }
 
 static void plan_batch(void *arg, const struct batch *b)
@@ -126,15 +131,14 @@ static void plan_batch(void *arg, const struct batch *b)
 
 	if (p->is_stopped || batch_last_offset(b) < p->start)
 		return;
-	if (batch_newest_ms(b) <= p->until_ms) {
-		count_batch(p, b);
-		p->plan->records -= count_trimmed_records(p, b);
-		p->plan->files_end = p->plan->records_end;
+	if (batch_newest_ms(b) > p->until_ms &&
+	    ((b->attributes & (BATCH_CONTROL | BATCH_LOG_APPEND_TIME)) || split_batch(p, b))) {
+		p->is_stopped = true;
 		return;
 	}
-	p->is_stopped = true;
-	if (!(b->attributes & (BATCH_CONTROL | BATCH_LOG_APPEND_TIME)))
-		split_batch(p, b);
+	count_batch(p, b);
+	p->plan->records -= count_trimmed_records(p, b);
+	p->plan->files_end = p->plan->records_end;
 }
 
 static void finish_tail(struct planning *p)
