@@ -8,12 +8,13 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, read_all, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib.wire import reassign, reassignments
 from reassign import BAD_ASSIGNMENT, not_hosted, replicas
 from restored_broker import CHECKPOINT_OFTEN, back_up, restore, stop, wait_checkpointed, write
 from share_leader import elect_unclean
 from shortened_logs import undelete
+from trash import read_committed
 
 
 def list_trash(c):
@@ -153,8 +154,8 @@ def list_losses(c, *flags):
 
 
 @contextmanager
-def leave_uncommitted_tail():
-    """Broker 1 has the longest log. Broker 3 has the records that are yielded, and the dead broker 2 one more."""
+def replace_leader_with_tail():
+    """The dead broker 1 has 20 records that its successor, broker 2, lacks."""
     patient = {"broker.session.timeout.ms": 600000, "broker.stall.max.ms": 600000}
     with Cluster(conf={"replica.stream.enable": "false"}, controller_conf=patient) as c:
         c.create("t", [[1, 2, 3]], min_insync_replicas=1)
@@ -170,6 +171,13 @@ def leave_uncommitted_tail():
         c.resume(2)
         c.resume(3)
         expect_eq(c.wait_leader("t", other_than=1), 2, "the successor")
+        yield c
+
+
+@contextmanager
+def leave_uncommitted_tail():
+    """Broker 1 has the longest log. Broker 3 has the records that are yielded, and the dead broker 2 one more."""
+    with replace_leader_with_tail() as c:
         write(c, b"acknowledged", b"too")
         committed = values(c, "t")
         c.kill(3)
@@ -199,6 +207,43 @@ def the_uncommitted_tail_of_a_former_leader_does_not_win_an_undelete():
         wait_for(lambda: [e["brokers"] for e in c.json("trash", "list", check=False)["items"]] == [[1, 3]], 30, "both entries")
         c.weir("topics", "undelete", "t", "--accept-loss", check=False)    # broker 2 is down
         expect_eq(values(c, "t"), committed, "the records")
+
+
+@test
+def the_uncommitted_tail_of_a_former_leader_does_not_pass_for_trimmed_records():
+    with replace_leader_with_tail() as c:
+        write(c, *[b"acknowledged"] * (22 - len(values(c, "t"))))
+        committed = values(c, "t")
+        write(c, b"kept")
+        c.weir("topics", "trim", "t", "--before", "22", "--yes", check=False)    # broker 1 is down
+        c.restart(1)
+        c.wait_isr("t", [1, 2, 3])
+        wait_for(lambda: [e["brokers"] for e in list_trash(c)] == [[1, 2, 3]], 30, "all entries")
+        expect("out of sync" not in c.weir("trash", "restore", "t", "--as", "saved").stderr, "a warning")
+        expect_eq(values(c, "saved"), committed, "the records")
+        c.kill(2)
+        c.kill(3)
+        c.wait_isr("t", [1])
+        said = c.weir("trash", "restore", "t", "--as", "doubtful", check=False).stderr
+        expect("broker 1 was out of sync" in said, said)
+
+
+@test
+def trimmed_transactions_keep_their_outcome_after_a_move():
+    with Cluster() as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1)
+        p = producer(c, transactional_id="x")
+        p.init_transactions(30 * PATIENCE)
+        for value, end in ((b"paid", p.commit_transaction), (b"junk", p.abort_transaction), (b"later", p.commit_transaction)):
+            p.begin_transaction()
+            send_ok(p, "t", value)
+            end(30 * PATIENCE)
+        c.weir("topics", "trim", "t", "--before", "1", "--yes")
+        wait_for(lambda: [e["brokers"] for e in list_trash(c)] == [[1, 2]], 30, "both entries")
+        move(c, [2, 3])
+        wait_moved(c)
+        expect_eq(c.json("trash", "restore", "t", "--as", "saved")["items"][0]["brokers"], [2], "the source")
+        expect_eq(read_committed(c, "saved", b"paid"), [b"paid"], "the records")
 
 
 @test

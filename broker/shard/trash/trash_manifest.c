@@ -76,6 +76,7 @@ bool trash_extension_apply(struct str name, Weir__TrashEntry *e)
 	    end < e->end || bytes < 0)
 		return false;
 	e->end = end;
+	e->high_watermark = i64_max(e->high_watermark, end);
 	e->bytes = bytes;
 	return true;
 }

@@ -328,7 +328,7 @@ static bool extend_run(struct trash_put *put, struct plog *log, const Weir__Tras
 	if (run->end != more->start || run->reason != more->reason || run->dir != put->dir ||
 	    run->leader_epoch != put->leader_epoch || run->has_holes != more->compacted ||
 	    run->trimmed_ms - run->began_ms >= TRASH_EXTEND_MS(run->keep_ms) ||
-	    run->keep_ms != more->keep_ms)
+	    run->keep_ms != more->keep_ms || more->end > more->high_watermark)
 		return false;
 	snprintf(manifest, sizeof(manifest), "%s/" LOGDIR_MANIFEST, run->path);
 	return !uuid_is_zero(file_id(put->env, manifest)) && !plog_write_buffer(log) &&
@@ -412,7 +412,8 @@ static enum err put_records(struct trash_put *put, struct plog *log, int64_t fro
 	    logdir_remove(put->env, root, entry->directory))
 		log_warn("trash", "an incomplete entry stays until the next start",
 			 F_Z("path", path));
-	if (!e && trash_entry_is_trim(entry))
+	/* An extension counts as committed. */
+	if (!e && trash_entry_is_trim(entry) && entry->end <= entry->high_watermark)
 		begin_run(put, entry, path, is_repeated);
 	trash_end_change(put->broker->trash);
 	return e;

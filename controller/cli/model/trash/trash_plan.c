@@ -189,6 +189,14 @@ static bool is_outdated(const struct trash_copy *c, const struct deleted_cuts *d
 			   c->entry->epoch < log_cuts_get_epoch(&deleted->cuts));
 }
 
+/* A replica that was behind its leader's log start could not compare the end of its log. */
+static int64_t get_committed_end(const Weir__TrashEntry *e)
+{
+	return e->reason == WEIR__TRASH_REASON__TRASH_LEADER_LOG_START
+		       ? i64_min(e->end, e->high_watermark)
+		       : e->end;
+}
+
 static struct trash_holder holder_of(struct arena *mem, const struct trash_copy *c, size_t n_max)
 {
 	struct trash_holder h = { .broker = c->broker,
@@ -196,6 +204,7 @@ static struct trash_holder holder_of(struct arena *mem, const struct trash_copy 
 				  .n_directories = 1,
 				  .start = c->entry->start,
 				  .end = c->entry->end,
+				  .committed_end = get_committed_end(c->entry),
 				  .cut = INT64_MAX,
 				  .damaged_from = -1,
 				  .end_min = c->entry->end };
@@ -267,16 +276,28 @@ static void plan_whole(struct arena *mem, struct copies all, const Weir__TrashEn
 			log_cuts_lower(&deleted->cuts, best->entry->log_epoch, INT64_MAX);
 }
 
+static bool is_in_sync(const struct trash_item *item, const struct image *im, int32_t partition,
+		       int32_t broker)
+{
+	const struct image_topic *t = image_topic_by_id(im, item->topic_id);
+	const struct image_partition *p = t ? image_partition(t, partition) : NULL;
+
+	return p && image_ids_has(&p->isr, broker);
+}
+
 static bool is_better_run(const struct trash_item *item, const struct trash_holder *h,
 			  const struct trash_holder *than)
 {
-	int64_t at = item->at;
+	int64_t at = item->at,
+		gain = h->committed_end - h->start - (than->committed_end - than->start);
 
 	if (item->has_at && h->end != than->end && i64_min(h->end, than->end) <= at)
 		return h->end > than->end;
 	if (item->has_at && h->start != than->start && i64_max(h->start, than->start) > at)
 		return h->start < than->start;
-	return h->end - h->start > than->end - than->start;
+	if (gain == 0)
+		gain = h->end - h->committed_end - (than->end - than->committed_end);
+	return gain != 0 ? gain > 0 : h->has_remaining_log && !than->has_remaining_log;
 }
 
 static const Weir__TrashEntry *find_omitted(struct copies all, const struct image *im,
@@ -301,20 +322,28 @@ static void plan_part(struct arena *mem, const struct trash_item *item, struct c
 	for (int32_t i = 0; i < all.n;) {
 		const struct trash_copy *first = &all.v[i];
 		int32_t n = 1;
-		int64_t end = first->entry->end;
+		int64_t end = first->entry->end, committed_end = get_committed_end(first->entry);
 		struct trash_holder h;
 
 		for (; item->kind != TRASH_KIND_TAIL && i + n < all.n &&
 		       first[n].broker == first->broker && !first->entry->staged &&
-		       (first[n].entry->staged || first[n].entry->start <= end);
+		       (first[n].entry->staged ||
+			(first[n].entry->start <= end && end == committed_end));
 		     n++)
-			end = first[n].entry->staged ? end : i64_max(end, first[n].entry->end);
+			if (!first[n].entry->staged && first[n].entry->end > end) {
+				end = first[n].entry->end;
+				committed_end =
+					i64_max(committed_end, get_committed_end(first[n].entry));
+			}
 		h = holder_of(mem, first, (size_t)n);
 		for (int32_t k = 1; k < n; k++)
 			if (!first[k].entry->staged && first[k].entry->end > h.end) {
 				h.directories[h.n_directories++] = first[k].entry->directory;
 				h.end = first[k].entry->end;
 			}
+		h.committed_end = committed_end;
+		h.has_uncompared_end = committed_end < end;
+		h.has_remaining_log = is_in_sync(item, im, first->entry->partition, h.broker);
 		h.end_min = first[n - 1].entry->compacted ? h.start : h.end;
 		if (image_broker_active(im, h.broker) &&
 		    (plan->n_holders == 0 || is_better_run(item, &h, &plan->holders[0]))) {

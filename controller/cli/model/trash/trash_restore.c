@@ -317,10 +317,11 @@ static int replace_damaged_holder(const struct restore *r, int32_t partition)
 
 		if (other.n_holders == 0 || o->broker == wanted.broker)
 			continue;
-		if (o->start > wanted.start || o->end < wanted.end) {
+		if (o->start > wanted.start || o->end < wanted.end ||
+		    o->committed_end < wanted.committed_end) {
 			fprintf(stderr,
 				"note: broker %d is not used: its trash has offsets %lld to %lld\n",
-				o->broker, (long long)o->start, (long long)o->end - 1);
+				o->broker, (long long)o->start, (long long)o->committed_end - 1);
 			continue;
 		}
 		other.omitted = plan->omitted;
@@ -525,6 +526,20 @@ static void warn_of_omitted_records(const struct restore *r)
 	}
 }
 
+static void warn_of_uncompared_records(const struct restore *r)
+{
+	for (int32_t p = 0; r->item->kind == TRASH_KIND_START && p < r->n; p++) {
+		const struct trash_holder *h = &r->plans[p].holders[0];
+
+		if (r->plans[p].n_holders > 0 && h->has_uncompared_end)
+			fprintf(stderr,
+				"warning: %s-%d: broker %d was out of sync, so its records from "
+				"offset "
+				"%lld on may not be the ones that were committed\n",
+				r->name, p, h->broker, (long long)h->committed_end);
+	}
+}
+
 /* The records return where the trash has them. */
 static void warn_of_drained_brokers(const struct restore *r, const struct image *im)
 {
@@ -641,6 +656,7 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 	if (cli_switch(cli, "dry-run")) {
 		print_result(&r, "would be restored");
 		warn_of_omitted_records(&r);
+		warn_of_uncompared_records(&r);
 		return CLI_OK;
 	}
 	code = stage_topic(&r);
@@ -652,6 +668,7 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 	print_result(&r, "restored");
 	note_whole_batches(&r);
 	warn_of_omitted_records(&r);
+	warn_of_uncompared_records(&r);
 	warn_of_open_transactions(&r);
 	return r.accepts_loss && uuid_eq(r.id, item->topic_id) ? check_cuts_recorded(&r) : CLI_OK;
 }
