@@ -18,7 +18,8 @@ void check_table_committed(struct spot *s)
 
 	if (truth->is_unclean) { /* see check_copies.c */
 		if (r->role == REPLICA_LEADER && r->leader_epoch == truth->newest_epoch)
-			truth_skip_unseen(truth, r->high_watermark);
+			truth->base = truth->n = i64_max(truth->n, r->high_watermark);
+		truth->lacks_txns = true;
 		return;
 	}
 	if (truth->n < r->log_start)
