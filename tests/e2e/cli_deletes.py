@@ -57,6 +57,20 @@ def configs_take_units_but_not_in_kafkas_commands():
 
 
 @test
+def a_shorter_compaction_lag_counts_as_a_deletion():
+    with Cluster(brokers=1) as c:
+        c.create("table", rf=1, cleanup_policy="compact", min_compaction_lag_ms=30 * DAY_MS)
+        c.create("plain", rf=1, min_compaction_lag_ms=30 * DAY_MS)
+        for topic in "table", "plain":
+            write(c, topic, (3, 0))
+        for words, want in (("set topics/table min.compaction.lag.ms=1d", {"table": 10}),
+                            ("set topics/table min.compaction.lag.ms=5d", {}),
+                            ("unset topics/table min.compaction.lag.ms", {"table": 20}),
+                            ("set topics/plain min.compaction.lag.ms=1d", {})):
+            expect_eq(dry_run(c, *words.split()), want, words)
+
+
+@test
 def a_dry_run_counts_the_records_that_a_change_would_delete():
     with Cluster(brokers=2, conf={"log.retention.hours": 240}) as c:
         c.create("t", assignment=[[1], [2]])

@@ -21,7 +21,8 @@ enum mark { MARK_START, MARK_FIRST, MARK_END, MARK_KEPT, MARKS };
 struct affected {
 	struct str topic;
 	int32_t number, leader;
-	int64_t retention_ms, retention_bytes; /* the new limit; -1: no stricter than before */
+	/* The new limits; -1: no stricter than before. */
+	int64_t retention_ms, retention_bytes, compaction_lag_ms;
 	bool is_compacted, starts_compacting, stops_tiering;
 	const struct remote_log *remote; /* NULL: it has no records */
 	int64_t offset[MARKS], size;     /* UNKNOWN until the leader responds */
@@ -38,7 +39,7 @@ struct survey {
 static bool can_delete(const Weir__AlterConfigsResource *change)
 {
 	static const char *const keys[] = { "retention.ms", "retention.bytes", "cleanup.policy",
-					    "remote.storage.enable" };
+					    "min.compaction.lag.ms", "remote.storage.enable" };
 
 	for (size_t i = 0; i < change->n_configs; i++)
 		for (size_t k = 0; k < ARRAY_LEN(keys); k++) {
@@ -147,6 +148,9 @@ static void add_if_affected(struct survey *s, const struct image_topic *t, int32
 					       after->is_deleted, after->retention_ms),
 		.retention_bytes = stricter_limit(before->is_deleted, before->retention_bytes,
 						  after->is_deleted, after->retention_bytes),
+		.compaction_lag_ms = stricter_limit(true, before->min_compaction_lag_ms,
+						    before->is_compacted && after->is_compacted,
+						    after->min_compaction_lag_ms),
 		.is_compacted = before->is_compacted,
 		.starts_compacting = after->is_compacted && !before->is_compacted,
 		.stops_tiering = has_remote && before->remote_storage && !after->remote_storage,
@@ -155,7 +159,8 @@ static void add_if_affected(struct survey *s, const struct image_topic *t, int32
 		.size = UNKNOWN,
 	};
 
-	if (a.retention_ms >= 0 || a.retention_bytes >= 0 || a.starts_compacting || a.stops_tiering)
+	if (a.retention_ms >= 0 || a.retention_bytes >= 0 || a.compaction_lag_ms >= 0 ||
+	    a.starts_compacting || a.stops_tiering)
 		s->v[s->n++] = a;
 }
 
@@ -204,6 +209,14 @@ static struct affected *find_led(struct survey *s, struct str topic, int32_t num
 	return a && a->leader == leader ? a : NULL;
 }
 
+/* Younger records stay; -1: all do. */
+static int64_t find_kept_age_ms(const struct affected *a)
+{
+	if (a->retention_ms < 0 || a->compaction_lag_ms < 0)
+		return i64_max(a->retention_ms, a->compaction_lag_ms);
+	return i64_min(a->retention_ms, a->compaction_lag_ms);
+}
+
 static void load_offsets(struct survey *s, enum mark mark)
 {
 	struct partition_tasks tasks = { 0 };
@@ -211,10 +224,11 @@ static void load_offsets(struct survey *s, enum mark mark)
 
 	for (const struct affected *a = s->v; a < s->v + s->n; a++) {
 		int64_t time_ms = mark == MARK_END ? LIST_LATEST : LIST_EARLIEST;
+		int64_t age_ms = find_kept_age_ms(a);
 		bool is_needless = mark == MARK_FIRST && !a->is_compacted;
 
-		if (mark == MARK_KEPT && a->retention_ms >= 0 && a->retention_ms < now_ms)
-			time_ms = now_ms - a->retention_ms;
+		if (mark == MARK_KEPT && age_ms >= 0 && age_ms < now_ms)
+			time_ms = now_ms - age_ms;
 		dispatch_add_task(s->cli, &tasks, a->topic, a->number,
 				  is_needless ? DISPATCH_SKIP : DISPATCH_LEADER,
 				  mark == MARK_FIRST ? 0 : time_ms);
@@ -282,6 +296,9 @@ static const char *describe_limits(struct cli *cli, const struct affected *a)
 	if (a->starts_compacting)
 		text_printf(&t, "%scompaction keeps only the last record of each key",
 			    t.n ? ", " : "");
+	if (a->compaction_lag_ms >= 0)
+		text_printf(&t, "%scompaction removes the older records of a key after %s",
+			    t.n ? ", " : "", text_of_duration(cli, a->compaction_lag_ms));
 	if (a->stops_tiering)
 		text_printf(&t, "%sthe records in the object store are given up", t.n ? ", " : "");
 	return cli_z(cli, (struct str){ t.at, t.n });
