@@ -56,14 +56,6 @@ void audit_add_offset(struct audit_event *e, struct audit_offset offset)
 	e->last_offset = o;
 }
 
-static bool is_denial(int32_t code)
-{
-	return code == KERR_TOPIC_AUTHORIZATION_FAILED || code == KERR_GROUP_AUTHORIZATION_FAILED ||
-	       code == KERR_CLUSTER_AUTHORIZATION_FAILED ||
-	       code == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED ||
-	       code == KERR_DELEGATION_TOKEN_AUTHORIZATION_FAILED;
-}
-
 void audit_add_result(struct audit_event *e, struct str name, int32_t code)
 {
 	struct str text = str_of(kerr_name(code));
@@ -74,7 +66,7 @@ void audit_add_result(struct audit_event *e, struct str name, int32_t code)
 			audit_add_text(e, &e->succeeded, name);
 		return;
 	}
-	e->n_denied += is_denial(code);
+	e->n_denied += kerr_is_denial(code);
 	e->is_unknown |= code == KERR_REQUEST_TIMED_OUT;
 	if (e->errors.n == ERRORS_MAX)
 		return;

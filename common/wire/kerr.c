@@ -35,3 +35,11 @@ bool kerr_retriable(int code)
 {
 	return find(code)->is_retriable;
 }
+
+bool kerr_is_denial(int code)
+{
+	return code == KERR_TOPIC_AUTHORIZATION_FAILED || code == KERR_GROUP_AUTHORIZATION_FAILED ||
+	       code == KERR_CLUSTER_AUTHORIZATION_FAILED ||
+	       code == KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED ||
+	       code == KERR_DELEGATION_TOKEN_AUTHORIZATION_FAILED;
+}

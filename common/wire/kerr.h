@@ -14,3 +14,4 @@ enum kerr { KERR_ROWS(KERR_ENUM) };
 const char *kerr_name(int code); /* "NOT_LEADER_OR_FOLLOWER"; "UNKNOWN_CODE" */
 const char *kerr_text(int code);
 bool kerr_retriable(int code);                 /* the same request may succeed later */
+bool kerr_is_denial(int code);                 /* an ACL is missing */

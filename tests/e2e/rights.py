@@ -4,9 +4,10 @@ import json
 import os
 import re
 import sys
+from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-from lib.clients import producer, send
+from lib.clients import producer, send, send_ok
 from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib.msg import APIS, call
 
@@ -225,6 +226,22 @@ def configs_that_may_not_be_seen_are_unknown_and_not_defaults():
         expect("min.insync.replicas -" in c.weir("topics", "describe", "t").stdout, "a number for people")
         administer(c, "acls", "allow", "ANONYMOUS", "describe-configs", "topics/t")
         expect_eq((minimum(), search()), ([2] * 3, 0), "with it")
+
+
+@test
+def a_denial_in_every_row_has_its_exit_code():
+    with Cluster(1, conf=ON) as c:
+        administer(c, "acls", "allow", "ANONYMOUS", "cluster-action", "cluster")
+        administer(c, "topics", "create", "t")
+        for operation, resource in ("write", "topics/t"), ("describe", "groups/g"):
+            administer(c, "acls", "allow", "ANONYMOUS", operation, resource)
+        send_ok(producer(c), "t", b"x")
+        offsets = Path(c.dir, "offsets.csv")
+        offsets.write_text("group,topic,partition,offset\ng,t,0,1\n")
+        for words in (("topics", "trim", "t", "--before", "1"), ("groups", "reset-offsets", "g", "t", "--to", "1"),
+                      ("groups", "import", str(offsets))):
+            done = c.weir(*words, "--yes", check=False)
+            expect(done.returncode == 5 and "that needs" in done.stderr, f"{words}: {done.returncode}: {done.stderr}")
 
 
 @test

@@ -175,18 +175,14 @@ static enum cli_exit exit_of(int code)
 {
 	static const enum kerr missing[] = { KERR_UNKNOWN_TOPIC_OR_PARTITION, KERR_UNKNOWN_TOPIC_ID,
 					     KERR_BROKER_ID_NOT_REGISTERED };
-	static const enum kerr denied[] = { KERR_TOPIC_AUTHORIZATION_FAILED,
-					    KERR_CLUSTER_AUTHORIZATION_FAILED,
-					    KERR_GROUP_AUTHORIZATION_FAILED };
 	static const enum kerr late[] = { KERR_REQUEST_TIMED_OUT, KERR_BROKER_NOT_AVAILABLE,
 					  KERR_NETWORK_EXCEPTION, KERR_NOT_CONTROLLER };
 
 	for (size_t i = 0; i < ARRAY_LEN(missing); i++)
 		if (code == (int)missing[i])
 			return CLI_MISSING;
-	for (size_t i = 0; i < ARRAY_LEN(denied); i++)
-		if (code == (int)denied[i])
-			return CLI_DENIED;
+	if (kerr_is_denial(code))
+		return CLI_DENIED;
 	for (size_t i = 0; i < ARRAY_LEN(late); i++)
 		if (code == (int)late[i])
 			return CLI_UNREACHABLE;

@@ -268,7 +268,7 @@ static int print(struct cli *cli, const struct imports *all, const char *done)
 			failed += !offset_step_cells(&o, &all->plans[i].v[s], done);
 		}
 	out_end(&o);
-	return offset_plan_code(n, failed);
+	return offset_plan_check_denial(cli, all->plans, offset_plan_code(n, failed));
 }
 
 static int confirm_import(struct cli *cli, const struct imports *all)

@@ -5,6 +5,7 @@
 #include "common/base/text.h"
 #include "common/meta/mirrors.h"
 #include "common/meta/remote_log.h"
+#include "common/meta/topic_names.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/commands.h"
@@ -243,6 +244,15 @@ static int print_cuts(struct cli *cli, const struct trim *t, const struct cut *c
 			"nevertheless: not all replicas have confirmed it. See: weir topics "
 			"describe %s\n",
 			unconfirmed, name);
+	if (n > 0 && failed == n && kerr_is_denial(cuts->code))
+		return cli_fail_code(cli, cuts->code, STR("that needs Delete on the topic"),
+				     "cannot trim %s", name);
+	if (kept > 0 && topic_name_internal(t->topic->name))
+		return cli_fail(
+			cli, failed < n ? CLI_PARTLY : CLI_FAILED,
+			"%s is not trimmed: its old records are still in use, and compaction "
+			"removes the others",
+			name);
 	if (kept > 0)
 		return cli_fail(cli, failed < n ? CLI_PARTLY : CLI_FAILED,
 				"%s is not trimmed: its cleanup.policy does not include delete; "

@@ -337,6 +337,15 @@ int offset_plan_code(int n, int n_failed)
 	return n_failed == 0 ? CLI_OK : n_failed < n ? CLI_PARTLY : CLI_FAILED;
 }
 
+int offset_plan_check_denial(struct cli *cli, const struct offset_plan *plan, int code)
+{
+	if (code != CLI_FAILED || plan->n == 0 || !kerr_is_denial(plan->v->code))
+		return code;
+	return cli_fail_code(cli, plan->v->code,
+			     STR("that needs Read on the group and on its topics"),
+			     "cannot set the offsets");
+}
+
 int offset_plan_print(struct cli *cli, const struct offset_plan *plan, const char *done)
 {
 	static const struct out_column columns[] = { OFFSET_STEP_COLUMNS };
@@ -347,5 +356,5 @@ int offset_plan_print(struct cli *cli, const struct offset_plan *plan, const cha
 	for (int i = 0; i < plan->n; i++)
 		failed += !offset_step_cells(&o, &plan->v[i], done);
 	out_end(&o);
-	return offset_plan_code(plan->n, failed);
+	return offset_plan_check_denial(cli, plan, offset_plan_code(plan->n, failed));
 }

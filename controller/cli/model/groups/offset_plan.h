@@ -58,3 +58,5 @@ struct out;
 	}
 bool offset_step_cells(struct out *, const struct offset_step *, const char *done);
 int offset_plan_code(int n, int n_failed); /* the exit code when so many of n failed */
+/* Returns `code`, or reports that all steps failed for lack of an ACL and returns CLI_DENIED. */
+int offset_plan_check_denial(struct cli *, const struct offset_plan *, int code);
