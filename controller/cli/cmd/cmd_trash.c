@@ -306,6 +306,11 @@ static int restore_named(struct cli *cli, const struct view *v, const struct tra
 		return cli_fail(cli, CLI_USAGE,
 				"these records of %s are restored as a new topic: add --as NAME",
 				item->newest->topic);
+	if (name && image_topic_named(v->image, str_of(name)))
+		return cli_fail(
+			cli, CLI_FAILED,
+			"there is a topic %s now (TOPIC_ALREADY_EXISTS): choose another name",
+			name);
 	name = name ? name : item->newest->topic;
 	if (image_topic_named(v->image, str_of(name)))
 		return cli_fail(
