@@ -208,16 +208,16 @@ static void count_racks(struct placer *p, const struct image_ids *ids, int32_t b
 	}
 }
 
-/* Who is out of sync, and not registered at all; then of the fullest rack, then who has most; the
- * preferred leader last. */
+/* The replica to remove first is out of sync; then on a broker that is out of service; then not the
+ * preferred leader; then in the fullest rack; then on the broker with the most replicas. */
 static int64_t burden(const struct placer *p, const struct placer_row *r, int32_t k)
 {
 	const struct seat *s = seat_of(p, r->replicas.v[k]);
-	int64_t stale = s == NULL || (r->is_stale >> k & 1), follows = k > 0;
+	int64_t stale = r->is_stale >> k & 1, follows = k > 0;
 
-	return s == NULL ? INT64_MAX
-			 : stale << 62 | follows << 61 | (int64_t)p->racks[s->rack].in_row << 32 |
-				   s->holds.all;
+	if (s == NULL)
+		return stale << 62 | INT64_C(1) << 61;
+	return stale << 62 | follows << 60 | (int64_t)p->racks[s->rack].in_row << 32 | s->holds.all;
 }
 
 static void give_up(struct placer *p, struct placer_row *r)

@@ -110,12 +110,16 @@ bool plan_drain(struct cli *cli, const struct image *im, int32_t broker, struct 
 	return place(&t, PLACER_FILL, out);
 }
 
+/* Without a leader, the replicas that the partition waits for have its records. */
 static uint32_t stale_places(const struct image_partition *p, const struct image_ids *replicas)
 {
+	const struct image_ids *current = p->isr.n > 0   ? &p->isr
+					  : p->elr.n > 0 ? &p->elr
+							 : &p->last_known_elr;
 	uint32_t out = 0;
 
 	for (int32_t k = 0; k < replicas->n; k++)
-		out |= (uint32_t)!image_ids_has(&p->isr, replicas->v[k]) << k;
+		out |= (uint32_t)!image_ids_has(current, replicas->v[k]) << k;
 	return out;
 }
 
