@@ -229,6 +229,31 @@ const char *mirror_state_name(Weir__MirrorTopicState state)
 	return (size_t)state < ARRAY_LEN(names) && names[state] != NULL ? names[state] : "unknown";
 }
 
+bool mirror_allows_deletion(const struct image *im, const struct image_topic *t, char *why,
+			    size_t cap)
+{
+	const Weir__MirrorRecord *m;
+	struct text text;
+
+	if (t->mirror == NULL)
+		return true;
+	m = mirror_find(im, t->mirror->mirror);
+	text_init(&text, why, cap);
+	text_printf(&text,
+		    "Topic '%s' is %s in mirror '%s'. To delete it, pause it first: weir mirror "
+		    "pause %s",
+		    t->name.at, mirror_state_name(t->mirror->state), t->mirror->mirror.at,
+		    t->mirror->mirror.at);
+	switch ((int)t->mirror->state) {
+	case WEIR__MIRROR_TOPIC_STATE__MIRROR_ACTIVE:
+	case WEIR__MIRROR_TOPIC_STATE__MIRROR_SEALED: return m == NULL || m->is_paused;
+	case WEIR__MIRROR_TOPIC_STATE__MIRROR_DRAINING:
+	case WEIR__MIRROR_TOPIC_STATE__MIRROR_STOPPING:
+	case WEIR__MIRROR_TOPIC_STATE__MIRROR_FAILING_OVER: return false;
+	default: return true;
+	}
+}
+
 void mirror_explain_read_only(const struct image_topic *t, char *out, size_t cap)
 {
 	const char *mirror = t->mirror->mirror.at;

@@ -47,6 +47,10 @@ bool mirror_topic_is_promoted(const struct image_topic *);
 const char *mirror_state_name(Weir__MirrorTopicState); /* "failing-over" */
 /* For a client: why it may not change the topic, and the way out. */
 void mirror_explain_read_only(const struct image_topic *, char *out, size_t cap);
+#define MIRROR_REFUSAL_BYTES 1024
+/* False: the topic is a copy that its mirror works on, and `why` has the way out. */
+bool mirror_allows_deletion(const struct image *, const struct image_topic *, char *why,
+			    size_t cap);
 
 /* The image's rows as messages, which borrow their memory. */
 Weir__MirrorTopicRecord mirror_topic_record(const struct image_topic *);

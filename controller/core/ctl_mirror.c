@@ -408,13 +408,6 @@ void decide_alter_mirror(struct ctl_result *r, const struct ctl_cmd *cmd)
 
 /* ---- what clients may do with a mirror's topics ---------------------------------------------- */
 
-static bool may_delete_copy(const Weir__MirrorRecord *m, Weir__MirrorTopicState state)
-{
-	if (state == MIRROR_STATE(ACTIVE) || state == MIRROR_STATE(SEALED))
-		return m == NULL || m->is_paused;
-	return !is_being_promoted(state) && state != MIRROR_STATE(FAILING_OVER);
-}
-
 static Weir__MirrorRecord *find_changed_mirror(struct ctl_result *r, struct mirror_deletions *d,
 					       const Weir__MirrorRecord *was)
 {
@@ -439,18 +432,14 @@ struct kerr_why admit_mirror_deletion(struct ctl_result *r, struct mirror_deleti
 {
 	const Weir__MirrorRecord *was;
 	Weir__MirrorRecord *m;
+	char why[MIRROR_REFUSAL_BYTES];
 	size_t at;
 
 	if (t->mirror == NULL)
 		return fine;
 	was = mirror_find(r->ctl->image, t->mirror->mirror);
-	if (!may_delete_copy(was, t->mirror->state))
-		return because(
-			r, KERR_POLICY_VIOLATION,
-			"Topic '%s' is %s in mirror '%s'. To delete it, pause it first: weir "
-			"mirror pause %s",
-			t->name.at, mirror_state_name(t->mirror->state), t->mirror->mirror.at,
-			t->mirror->mirror.at);
+	if (!mirror_allows_deletion(r->ctl->image, t, why, sizeof(why)))
+		return because(r, KERR_POLICY_VIOLATION, "%s", why);
 	if (was == NULL || t->mirror->state == MIRROR_STATE(DETACHED) ||
 	    mirror_has_deleted(was, t->name))
 		return fine;

@@ -152,6 +152,32 @@ def leaders_that_cannot_move_are_named():
 
 
 @test
+def dry_runs_predict_what_a_missing_leader_prevents():
+    def predict(*words, says):
+        done = c.weir(*words, "--dry-run", check=False)
+        expect(says in done.stdout + done.stderr, f"{words}: {done.stdout}{done.stderr}")
+        return done.returncode
+
+    with Cluster() as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1)
+        c.create("solo", [[2]])
+        c.create("fine", [[3]])
+        c.kill(1)
+        c.wait_isr("t", [2])
+        c.kill(2)
+        c.restart(1)
+        for words, says, code in ((["t-0"], "broker 1, the preferred replica, is not in sync", 1),
+                                  (["t-0", "fine-0"], "t-0", 4), (["--all"], "solo-0", 1),
+                                  (["solo-0", "--unclean", "--allow-data-loss"], "no leader can be elected", 1)):
+            codes = predict("leaders", "elect", *words, says=says), c.weir("leaders", "elect", *words, check=False).returncode
+            expect_eq(codes, (code, code), f"the exit codes of {words}")
+        predict("brokers", "drain", "2", says="cannot finish until the partition has a leader")
+        predict("cluster", "restart", "--exec", "true {id}", "--allow-downtime", says="only the first step was checked")
+        predict("cluster", "features", "downgrade", "group.version=0", says="group.protocol=consumer fail")
+        expect_eq(c.json("replicas", "set-factor", "t", "1", "--dry-run")["items"][0]["new"], [2], "the replica that stays")
+
+
+@test
 def leaders_are_balanced_and_moved():
     with Cluster() as c:
         c.weir("topics", "create", "t", "--replicas", "1,2,3", "--replicas", "2,3,1", "--replicas", "1,3,2")

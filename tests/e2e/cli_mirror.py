@@ -96,6 +96,8 @@ def a_mirror_is_shown_altered_paused_and_resumed():
                   ([("t", True), ("taken", False)], [f"g{ESCAPE}"]), "the plan")
         mirror.wait_caught_up(copy, source, "t")
         mirror.wait_partition_state(copy, "t", "copying")
+        done = copy.weir("topics", "delete", "t", "--dry-run", check=False)
+        expect(done.returncode == 1 and "pause it first" in done.stderr, f"the dry run of a deletion: {done.stderr}")
         wait_for(lambda: (m := mirror.describe(copy))["lag_records"] == 0 and "taken" in [n["subject"] for n in m["notes"]], 60,
                  "no lag, and a note")
         expect_eq(run_json(copy, "describe", "m")["topics"][0]["partitions"][0]["end"], 10, "the end of t-0")

@@ -64,7 +64,7 @@ static int tell_loss(struct cli *cli, const struct view *v, Weir__ElectLeaders *
 	bool allowed = cli_switch(cli, "allow-data-loss");
 
 	if (!allowed || out_is_for_people(cli))
-		unclean_loss_print(cli, v, needed);
+		(void)unclean_loss_print(cli, v, needed);
 	else
 		unclean_loss_measure(cli, v, needed);
 	if (allowed)
@@ -171,11 +171,44 @@ static void print_intent(struct cli *cli, const struct view *v, const Weir__Elec
 	out_end(&o);
 }
 
-/* --dry-run: what an unclean election would lose, or who would be elected. */
+/* Returns the number of partitions whose preferred replica is out of sync, and names the first. */
+static size_t report_unelectable(struct cli *cli, const struct view *v, const struct plan *only)
+{
+	struct view_walk w;
+	size_t n = 0;
+
+	view_walk_init(&w, v, NULL, 0);
+	while (view_walk_partition(&w)) {
+		const struct image_partition *p = w.partition;
+
+		if (p->replicas.n && !image_ids_has(&p->isr, p->replicas.v[0]) &&
+		    (!only || plan_has(only, w.topic->name, w.number)) && ++n <= KEPT_SHOWN_MAX)
+			(void)cli_fail(
+				cli, CLI_FAILED,
+				"cannot elect a leader for %s%s: broker %d, the preferred replica, "
+				"is not in sync",
+				cli_name_partition(cli, w.topic->name, w.number), standing(cli, p),
+				p->replicas.v[0]);
+	}
+	if (n > KEPT_SHOWN_MAX)
+		fprintf(stderr, "%zu more elections would fail\n", n - KEPT_SHOWN_MAX);
+	return n;
+}
+
+/* The exit code that the election would have. */
+static int predict_code(const Weir__ElectLeaders *asked, size_t n_elected, size_t n_failed)
+{
+	if (n_failed == 0)
+		return CLI_OK;
+	return n_elected > 0 || asked->n_partitions > n_failed ? CLI_PARTLY : CLI_FAILED;
+}
+
+/* --dry-run: the records that an unclean election would lose, or the leaders to be elected. */
 static int tell_intent(struct cli *cli, const struct view *v, const Weir__ElectLeaders *asked)
 {
 	Weir__ElectLeaders would = WEIR__ELECT_LEADERS__INIT;
 	struct plan only = { 0 };
+	size_t n_failed = 0;
 
 	for (size_t i = 0; i < asked->n_partitions; i++) {
 		const Weir__ElectPartition *p = asked->partitions[i];
@@ -190,16 +223,17 @@ static int tell_intent(struct cli *cli, const struct view *v, const Weir__ElectL
 	if (asked->type == TYPE_UNCLEAN) {
 		unclean_needed(cli, v, asked, &would);
 		if (!out_is_for_people(cli) || would.n_partitions)
-			unclean_loss_print(cli, v, &would);
+			n_failed = unclean_loss_print(cli, v, &would);
 		else
 			tell_leaders(v, asked);
-		return CLI_OK;
+		return predict_code(asked, would.n_partitions - n_failed, n_failed);
 	}
-	if (away(cli, v, asked->n_partitions ? &only : NULL, &would) == 0 && out_is_for_people(cli))
-		puts("no leader needs to move: every available preferred replica leads");
-	else
+	n_failed = report_unelectable(cli, v, asked->n_partitions ? &only : NULL);
+	if (away(cli, v, asked->n_partitions ? &only : NULL, &would) > 0 || !out_is_for_people(cli))
 		print_intent(cli, v, &would);
-	return CLI_OK;
+	else if (n_failed == 0)
+		puts("no leader needs to move: every available preferred replica leads");
+	return predict_code(asked, would.n_partitions, n_failed);
 }
 
 /* `order` has the preferred replicas that are to lead. */

@@ -58,6 +58,20 @@ static int read_update(struct cli *cli, const char *text, int type, Weir__Featur
 	return CLI_OK;
 }
 
+static void warn_of_clients(const struct view *v, const Weir__FeatureUpdate *u)
+{
+	static const struct {
+		const char *feature, *clients;
+	} users[] = { { "group.version", "consumers with group.protocol=consumer" },
+		      { "share.version", "share consumers" } };
+
+	for (size_t i = 0; i < ARRAY_LEN(users); i++)
+		if (strcmp(u->name, users[i].feature) == 0 && u->level == 0 &&
+		    image_feature(v->image, str_of(u->name)) > 0)
+			fprintf(stderr, "warning: with %s=0, %s fail, also those that run now\n",
+				u->name, users[i].clients);
+}
+
 static int tell(struct cli *cli, const struct view *v, const Weir__UpdateFeatures *asked,
 		const Weir__FeatureResults *said)
 {
@@ -118,6 +132,8 @@ static int update(struct cli *cli, int type)
 	in.timeout_ms = cli_wait_ms(cli);
 	request.body_case = WEIR__REQUEST__BODY_UPDATE_FEATURES;
 	request.update_features = &in;
+	for (size_t i = 0; type != UPGRADE && i < in.n_updates; i++)
+		warn_of_clients(&v, in.updates[i]);
 	if (type == UNSAFE_DOWNGRADE && !in.validate_only)
 		code = confirm(cli, "downgrade unsafely", in.updates[0]->name, NULL);
 	if (!code)

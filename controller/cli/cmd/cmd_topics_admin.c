@@ -1,5 +1,6 @@
 /* cmd_topics_admin.c - weir topics create, delete, alter: changes that the controller decides. */
 #include "common/base/text.h"
+#include "common/meta/mirrors.h"
 #include "common/meta/restoring.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
@@ -218,10 +219,15 @@ static int tell_delete(struct cli *cli)
 	for (int i = 0; i < cli->n_args; i++) {
 		const struct image_topic *t = image_topic_named(v.image, str_of(cli->args[i]));
 		Weir__TopicResult *r = arena_must(&cli->mem, sizeof(*r));
+		char why[MIRROR_REFUSAL_BYTES];
 
 		weir__topic_result__init(r);
 		r->name = z_of(cli, cli->args[i]);
 		r->code = t ? KERR_NONE : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+		if (t && !mirror_allows_deletion(v.image, t, why, sizeof(why))) {
+			r->code = KERR_POLICY_VIOLATION;
+			r->message = z_of(cli, cli_z(cli, str_of(why)));
+		}
 		r->has_partitions = r->has_replication_factor = t != NULL;
 		r->partitions = t ? t->n_partitions : 0;
 		r->replication_factor = t ? image_factor(t) : 0;

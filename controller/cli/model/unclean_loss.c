@@ -219,7 +219,8 @@ void unclean_loss_measure(struct cli *cli, const struct view *v, Weir__ElectLead
 	}
 }
 
-static void partition_rows(struct out *o, const struct view *v, const struct image_topic *t,
+/* False: it has no candidate. */
+static bool partition_rows(struct out *o, const struct view *v, const struct image_topic *t,
 			   int32_t partition, Weir__AgreedLoss *agreed)
 {
 	const char *name = cli_name_partition(o->cli, t->name, partition);
@@ -247,9 +248,10 @@ static void partition_rows(struct out *o, const struct view *v, const struct ima
 			"%s: no replica is known to be complete: records that were damaged or "
 			"removed cannot be counted\n",
 			name);
+	return all.n > 0 || all.missing.n > 0;
 }
 
-void unclean_loss_print(struct cli *cli, const struct view *v, Weir__ElectLeaders *needed)
+size_t unclean_loss_print(struct cli *cli, const struct view *v, Weir__ElectLeaders *needed)
 {
 	static const struct out_column columns[] = {
 		{ "PARTITION", "partition", OUT_LEFT }, { "CANDIDATE", "candidate", OUT_RIGHT },
@@ -258,14 +260,16 @@ void unclean_loss_print(struct cli *cli, const struct view *v, Weir__ElectLeader
 		{ "FROM", "lost_from", OUT_LEFT },      { "TO", "lost_to", OUT_LEFT },
 		{ "NOT SEEN", "silent", OUT_LEFT },
 	};
+	size_t n_hopeless = 0;
 	struct out o;
 
 	out_begin(&o, cli, "UncleanCandidateList", columns, ARRAY_LEN(columns));
 	for (size_t i = 0; i < needed->n_partitions; i++) {
 		Weir__ElectPartition *p = needed->partitions[i];
 
-		partition_rows(&o, v, image_topic_named(v->image, str_of(p->topic)), p->partition,
-			       p->agreed);
+		n_hopeless += !partition_rows(&o, v, image_topic_named(v->image, str_of(p->topic)),
+					      p->partition, p->agreed);
 	}
 	out_end(&o);
+	return n_hopeless;
 }

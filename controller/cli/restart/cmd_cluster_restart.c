@@ -238,6 +238,11 @@ static int print_plan(struct restart *s)
 		roll_set_phase(&s->roll, step, ROLL_DONE);
 	}
 	puts("dry run: nothing was restarted");
+	if (!problem.code && !roll_is_in_sync(&s->now))
+		fputs("warning: only the first step was checked; the others can be checked when "
+		      "all "
+		      "nodes are up and in sync\n",
+		      stderr);
 	return report_problem(s->roll.cli, problem);
 }
 

@@ -26,13 +26,37 @@ static void warn_of_refused_writes(const struct image *im, const struct plan *pl
 			n, (int)first->topic.n, first->topic.at, first->partition);
 }
 
+static bool lacks_leader(const struct image *im, const struct plan_item *item)
+{
+	const struct image_topic *t = image_topic_named(im, item->topic);
+	const struct image_partition *p = t ? image_partition(t, item->partition) : NULL;
+
+	return p && p->leader < 0;
+}
+
+static void warn_of_missing_leaders(const struct image *im, const struct plan *plan)
+{
+	const struct plan_item *first = NULL;
+	int n = 0;
+
+	for (const struct plan_item *item = plan->v; item < plan->v + plan->n; item++)
+		if (plan_adds_replica(item) && lacks_leader(im, item) && n++ == 0)
+			first = item;
+	if (first)
+		fprintf(stderr,
+			"warning: %d move(s), such as that of %.*s-%d, cannot finish until the "
+			"partition has a leader; see: weir cluster health\n",
+			n, (int)first->topic.n, first->topic.at, first->partition);
+}
+
 /* A reassignment ends only when all its targets are in sync, also those that it keeps. */
-static void warn_of_absent_target(const struct plan *plan, int32_t broker)
+static void warn_of_absent_target(const struct image *im, const struct plan *plan, int32_t broker)
 {
 	int n = 0;
 
 	for (const struct plan_item *item = plan->v; item < plan->v + plan->n; item++)
-		n += plan_adds_replica(item) && image_ids_has(&item->replicas, broker);
+		n += plan_adds_replica(item) && image_ids_has(&item->replicas, broker) &&
+		     !lacks_leader(im, item);
 	if (n > 0)
 		fprintf(stderr,
 			"warning: %d move(s) cannot finish while broker %d is out of service: "
@@ -126,7 +150,8 @@ void plan_warn_of_throttled_outage(const struct image *im, const struct plan *ru
 void plan_warn_of_stalls(const struct image *im, const struct plan *plan)
 {
 	warn_of_refused_writes(im, plan);
+	warn_of_missing_leaders(im, plan);
 	for (int32_t i = 0; i < im->n_brokers; i++)
 		if (!image_broker_active(im, im->brokers[i]->id))
-			warn_of_absent_target(plan, im->brokers[i]->id);
+			warn_of_absent_target(im, plan, im->brokers[i]->id);
 }
