@@ -144,6 +144,7 @@ bool placer_place(struct placer *p, struct placer_row *rows, int32_t n, enum pla
 	for (int32_t i = 0; i < n; i++) {
 		rows[i].is_led = rows[i].replicas.v[0] != PLACER_OPEN;
 		rows[i].is_new = 0;
+		rows[i].has_lost_first = false;
 		for (int32_t k = 0; k < rows[i].replicas.n; k++) {
 			struct seat *s = seat_of(p, rows[i].replicas.v[k]);
 
@@ -233,7 +234,7 @@ static void give_up(struct placer *p, struct placer_row *r)
 	if ((s = seat_of(p, r->replicas.v[worst])) != NULL)
 		count(p, s, -1, worst == 0);
 	r->is_led = r->is_led && worst > 0;
-	r->is_new |= worst == 0;
+	r->has_lost_first |= worst == 0;
 	before = (1U << worst) - 1;
 	r->is_stale = (r->is_stale & before) | (r->is_stale >> 1 & ~before);
 	after = --r->replicas.n - worst;

@@ -28,6 +28,7 @@ struct placer_row {
 	uint32_t is_stale;               /* places that go first, out of sync: bit k */
 	/* placer_place's own */
 	uint32_t is_new;                 /* places that were open */
+	bool has_lost_first;             /* another replica may take the first place */
 	bool is_led;                     /* the first replica is settled */
 };
 enum placer_care {

@@ -75,7 +75,9 @@ static struct seat *first_of(const struct placer *p, const struct placer_row *r)
 {
 	struct seat *s = seat_of(p, r->replicas.v[0]);
 
-	return s != NULL && (r->is_new & 1 || (p->may_move && s->gives)) ? s : NULL;
+	return s != NULL && (r->is_new & 1 || r->has_lost_first || (p->may_move && s->gives))
+		       ? s
+		       : NULL;
 }
 
 static void put_first(struct placer_row *r, int32_t id)
