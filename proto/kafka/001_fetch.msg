@@ -9,6 +9,7 @@
 # 104: the leader may stream records to this follower (broker/shard/replication/stream.h); 0: it may not.
 # 105: the follower only wants to know whether it is behind (broker/shard/replication/follow.h).
 # 106: the follower is in neither the ISR nor the ELR; only if its log ends at the log start (broker/shard/replication/reconcile.h).
+# 107: the log has each key once below this offset; only for a repair (broker/shard/tasks/repair_fetch.h).
 api 1 Fetch versions 4-18 flexible 12+
 request {
 	cluster_id str? 12+ = null tag 0
@@ -86,6 +87,7 @@ response {
 			uses_reserve bool 12+ tag 102
 			tombstones_removed_to i64 12+ tag 103
 			is_ineligible bool 12+ tag 106
+			compacted_to i64 12+ tag 107
 			preferred_read_replica i32 11+ = -1
 			records records?
 		}

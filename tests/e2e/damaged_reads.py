@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from adopt import crc32c
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 from lib.clients import producer, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib.disk import with_small_disk
 from lib.history import equal_replicas
 from lib.msg import call
@@ -220,6 +220,50 @@ def a_compacted_peer_repairs_a_log_unless_it_has_removed_tombstones():
         c.weir("topics", "compact", "expired", check=False)
         wait_for(lambda: "expired-0: no replica has offsets 1 to 1" in check_health(c), 20, "the repair to be refused")
         purge(c, 3, "expired")
+
+
+@test
+def a_repair_brings_back_no_record_that_compaction_has_removed():
+    def roll_until(condition, what):
+        wait_for(lambda: send_ok(p, "t", b"filler", key="filler") and condition(), 60, what)
+
+    def lacks(broker, value):
+        return value not in c.log_bytes(broker, "t")
+
+    for removed in ("deleted", "aborted", "superseded"):
+        with Cluster(2, conf={"log.cleaner.backoff.ms": 100}) as c:
+            c.weir("configs", "set", "brokers/2", "log.cleaner.backoff.ms=3600000")
+            c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact", segment_ms=100,
+                     min_cleanable_dirty_ratio=0.01, delete_retention_ms=1 if removed == "deleted" else 86400000)
+            p, txn = producer(c), producer(c, transactional_id="x")
+            txn.init_transactions(30 * PATIENCE)
+            txn.begin_transaction()
+            send_ok(p, "t", b"first", key="first")
+            send_ok(p, "t", b"damaged", key="damaged")
+            send_ok(txn if removed == "aborted" else p, "t", b"removed", key="gone")
+            send_ok(p, "t", b"next", key="next")
+            txn.abort_transaction(30 * PATIENCE)
+            txn.begin_transaction()    # the header of a producer's last batch would stay
+            send_ok(txn, "t", b"committed", key="committed")
+            txn.commit_transaction(30 * PATIENCE)
+            if removed != "aborted":
+                send_ok(p, "t", None, key="gone")
+            roll_until(lambda removed=removed: lacks(1, b"gone" if removed == "deleted" else b"removed"), "the compaction")
+            c.weir("configs", "set", "topics/t", "min.cleanable.dirty.ratio=1")
+            wait_for(lambda: "at work" not in c.weir("topics", "compaction", "t").stdout, 30, "the end of the round")
+            log, = (f for f in pathlib.Path(c.log_dir(1, "t")).glob("*.log") if b"damaged" in f.read_bytes())
+            with log.open("r+b") as f:
+                os.pwrite(f.fileno(), b"DAMAGED", f.read().index(b"damaged"))
+            c.weir("configs", "set", "topics/t", "min.cleanable.dirty.ratio=0.01")
+            roll_until(lambda: "is corrupt" in c.log_text(1), "a compaction to meet the damage")
+            if removed != "superseded":
+                wait_for(lambda: "check its disk" in c.log_text(1), 30, "the end of the attempt")
+                expect(lacks(1, b"removed"), f"the {removed} record is back")
+                expect("once another replica has compacted" in c.log_text(1), "the log does not name the cause")
+                c.weir("topics", "compact", "t", check=False)
+            wait_for(lambda: lacks(1, b"DAMAGED"), 60, "the repair")
+            c.weir("topics", "compact", "t")
+            expect(lacks(1, b"removed") and not lacks(1, b"damaged"), f"the log with a {removed} record")
 
 
 @test

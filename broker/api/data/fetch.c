@@ -666,6 +666,7 @@ static void fill_partition(struct req *q, const struct fetch_slot *s,
 	out->has_holes = op->has_holes && op->data.n > 0;
 	if (out->has_holes && op->tombstones_removed_to > op->offset)
 		out->tombstones_removed_to = op->tombstones_removed_to;
+	out->compacted_to = out->has_holes ? op->compacted_to : 0;
 	out->is_ineligible = op->is_ineligible;
 	out->uses_reserve = op->is_full && op->data.n > 0;
 	if (op->n_aborted > 0)

@@ -353,6 +353,32 @@ static bool is_welcome(const struct scrub_round *r, const struct batch *b)
 				      (r->is_dense || b->n_records == b->last_offset_delta + 1)));
 }
 
+/* A replica that has compacted less may have records that this log has removed.  A superseded one
+ * only needs another compaction.  But a value would outlive its removed tombstone, and an aborted
+ * record would be taken for a committed one.  Batches that close the gap and fit into it have no
+ * such record. */
+static bool may_revive_records(const struct scrub_round *r, const uint8_t *at, int64_t n)
+{
+	const struct scrub *s = &r->is;
+	int64_t bound = i64_max(r->order.compacted_to, r->order.expired_to), bytes = 0;
+	bool is_closed = false, has_txn = false;
+	struct batch b;
+
+	if (s->from >= bound || s->source_compacted_to >= bound)
+		return false;
+	for (; !is_closed && batch_view(&b, at, n) == BATCH_OK && b.size <= n;
+	     at += b.size, n -= b.size) {
+		is_closed = batch_last_offset(&b) + 1 >= s->to;
+		if (batch_last_offset(&b) < s->from || b.base_offset >= s->to)
+			continue;
+		bytes += b.size;
+		has_txn |= (b.attributes & BATCH_TRANSACTIONAL) != 0;
+	}
+	if (bytes == 0 || (is_closed && s->from == r->next_offset && bytes <= r->gap_end - r->at))
+		return false;
+	return has_txn || s->from < r->order.expired_to;
+}
+
 static void gap_closed(struct scrub_round *r)
 {
 	MARK(rotten_batch_mended);
@@ -389,6 +415,10 @@ bool scrub_give(struct scrub *s, const uint8_t *at, size_t n, bool is_all)
 	struct batch b;
 
 	ASSERT(s->state == SCRUB_WANTS);
+	if (may_revive_records(r, at, (int64_t)n)) {
+		s->has_refused_uncompacted = true;
+		return false;
+	}
 	while (e == ERR_OK && !is_past && s->from < s->to &&
 	       batch_view(&b, at, (int64_t)n) == BATCH_OK && b.size <= (int64_t)n) {
 		if (!batch_crc_ok(&b))

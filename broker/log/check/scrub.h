@@ -25,6 +25,8 @@ struct scrub_order {
 	int64_t from;
 	int64_t bound;    /* the high watermark: others have what lies below */
 	int64_t clean_to; /* compacted up to here: what others lack there was superseded */
+	/* At most up to there, this log lacks superseded or aborted records; and tombstones or markers. */
+	int64_t compacted_to, expired_to;
 	struct epoch_entry *epochs; /* heap, moved; of the whole log */
 	int32_t n_epochs;
 	struct aborted_txn *aborted; /* the same: all that are known of the log */
@@ -48,6 +50,8 @@ struct scrub {
 				  are wrong.  WANTS: see there */
 	bool is_trial;         /* see scrub_begin_trial */
 	bool accepts_holes;    /* set for scrub_give: the replica lacks only superseded records */
+	int64_t source_compacted_to; /* the same: how far that replica has compacted, at least */
+	bool has_refused_uncompacted; /* a replica had the records, but had compacted too little */
 	int64_t read_bytes, written_bytes;
 	int64_t n_mended, n_lost; /* places; lost: nobody had them, they stay as they are */
 };

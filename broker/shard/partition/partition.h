@@ -248,9 +248,9 @@ enum kerr partition_refusal(const struct partition *);
 /* What readers of committed data may see: below the high watermark, and below the first transaction
  * that is not decided. */
 int64_t partition_last_stable(const struct partition *);
-/* The offset below which each key occurs once.  After a kill that is 0, until the next compaction:
- * the checkpoint may be that of records which were removed and fetched again, and compaction would
- * drop a tombstone among them without dropping its key's older values. */
+/* The offset below which each key occurs once.  After a kill or a repair that is 0, until the next
+ * compaction: records below compacted_to may have been fetched again, and compaction would drop a
+ * tombstone without dropping its key's older values among them. */
 int64_t partition_get_clean_end(const struct partition *);
 /* Where a leader epoch ends in this log, for a follower or a consumer that has seen it. */
 struct epoch_entry partition_find_epoch_end(const struct partition *, int32_t epoch);

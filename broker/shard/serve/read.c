@@ -342,6 +342,7 @@ static void read_records(struct read_call *c, struct read_op *op, struct partiti
 	op->has_holes = c->replica != CONSUMER_ID && plog_has_holes(p->log);
 	op->tombstones_removed_to = /* a negative id may be that of a repair (repair_fetch.h) */
 		c->replica < 0 ? p->reconcile.expired_to : p->reconcile.tombstones_removed_to;
+	op->compacted_to = op->has_holes && c->replica < 0 ? partition_get_clean_end(p) : 0;
 	if (e == ERR_PENDING) {
 		wait_for_disk(op, p);
 		return;

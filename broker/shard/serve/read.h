@@ -49,6 +49,7 @@ struct read_op {
 	struct broker *pinned_in; /* has counted the file of `data` (pinned_files.h), or NULL */
 	struct fetch_response_producers *producers; /* heap, likewise; NULL: none */
 	int64_t tombstones_removed_to; /* with has_holes: see reconcile.h */
+	int64_t compacted_to;          /* with has_holes, for a repair: partition_get_clean_end */
 	bool has_holes; /* for a follower: offsets may be missing between batches */
 	bool is_ineligible; /* for a follower that may have to restart its log: reconcile.h */
 	bool has_more;  /* there are records behind `offset`, whether or not it was given any */

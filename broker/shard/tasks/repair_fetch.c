@@ -96,6 +96,7 @@ static void take(struct repair_fetch *c, struct reader *r)
 	records = &out->responses->partitions->records;
 	c->answer.error = (enum kerr)out->responses->partitions->error_code;
 	c->answer.end = out->responses->partitions->high_watermark;
+	c->answer.compacted_to = out->responses->partitions->compacted_to;
 	c->answer.has_only_superseded_holes =
 		out->responses->partitions->has_holes &&
 		out->responses->partitions->tombstones_removed_to <= 0;

@@ -15,6 +15,7 @@ struct repair_fetch_response {
 	enum kerr error;
 	struct str records; /* until the next question */
 	int64_t end;        /* its high watermark */
+	int64_t compacted_to; /* 0: not known */
 	int32_t broker;
 	bool has_only_superseded_holes; /* it is compacted, but has lost no tombstone or marker */
 };

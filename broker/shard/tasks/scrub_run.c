@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <stdatomic.h>
 
+#include "broker/log/holes.h"
 #include "broker/log/check/scrub.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/tasks/compacting.h"
@@ -87,9 +88,12 @@ static struct scrub_order order_for(const struct scrub_run *r)
 {
 	const struct partition *p = r->p;
 	int64_t from = r->is_urgent ? p->scrubbed.suspect : p->scrubbed.next;
+	bool was_compacted = plog_was_compacted(p->log);
 	struct scrub_order o = { .from = i64_max(from, plog_start(p->log)),
 				 .bound = i64_min(p->replica.high_watermark, aborts_told_to(p)),
 				 .clean_to = partition_get_clean_end(p),
+				 .compacted_to = was_compacted ? p->compacted_to : 0,
+				 .expired_to = was_compacted ? p->reconcile.expired_to : 0,
 				 .n_epochs = p->epochs.n,
 				 .n_aborted = p->aborted.n };
 
@@ -330,11 +334,16 @@ static void lose(struct scrub_run *r)
 	else
 		r->lost[r->n_lost - 1].to = place.to;
 	if (!scrubbing_is_lost(r->p, place.from, place.to))
-		log_error("scrub",
-			  "no replica has an intact copy of these corrupt records: fetches of them "
-			  "get an error",
-			  F_Z("partition", r->p->dir_name), F_I64("from", place.from),
-			  F_I64("to", place.to));
+		log_error(
+			"scrub",
+			r->s->has_refused_uncompacted
+				? "these corrupt records can be repaired once another replica has "
+				  "compacted as far: run weir topics compact"
+				: "no replica has an intact copy of these corrupt records: fetches "
+				  "of them "
+				  "get an error",
+			F_Z("partition", r->p->dir_name), F_I64("from", place.from),
+			F_I64("to", place.to));
 }
 
 static void ask_next(struct scrub_run *r)
@@ -368,6 +377,7 @@ static void give_work(struct job *job)
 	const struct repair_fetch_response *a = repair_fetch_response(r->others);
 
 	r->s->accepts_holes = a->has_only_superseded_holes;
+	r->s->source_compacted_to = a->compacted_to;
 	r->is_useful = scrub_give(r->s, (const uint8_t *)a->records.at, a->records.n,
 				  a->records.n == 0 && a->end >= r->s->to);
 }
@@ -390,6 +400,8 @@ static void end_exchange(struct exchange_run *x, enum err e)
 		bool is_repaired = r->s->n_lost == 0;
 
 		p->shard->scrubber.n_mended += is_repaired;
+		/* Superseded records may be back. */
+		p->doubts_compacted_to |= r->s->n_mended > 0 && r->s->base < p->compacted_to;
 		log_warn("scrub",
 			 is_repaired ? "the corrupt segment was repaired: check its disk"
 				     : "the segment still has corrupt records: check its disk",
