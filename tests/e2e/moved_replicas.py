@@ -219,13 +219,35 @@ def the_uncommitted_tail_of_a_former_leader_does_not_pass_for_trimmed_records():
         c.restart(1)
         c.wait_isr("t", [1, 2, 3])
         wait_for(lambda: [e["brokers"] for e in list_trash(c)] == [[1, 2, 3]], 30, "all entries")
-        expect("out of sync" not in c.weir("trash", "restore", "t", "--as", "saved").stderr, "a warning")
+        c.weir("trash", "restore", "t", "--as", "saved")
         expect_eq(values(c, "saved"), committed, "the records")
         c.kill(2)
         c.kill(3)
         c.wait_isr("t", [1])
-        said = c.weir("trash", "restore", "t", "--as", "doubtful", check=False).stderr
-        expect("broker 1 was out of sync" in said, said)
+        done = c.weir("trash", "restore", "t", "--as", "doubtful", check=False)
+        expect(done.returncode == 6 and "only broker 1 has these records" in done.stderr, done.stderr)
+
+
+@test
+def trimmed_records_that_an_unclean_election_gave_up_are_not_mixed_with_later_ones():
+    for first_trim, second_trim in (3, 6), (3, 3), (5, 3):
+        with Cluster(2) as c:
+            write_past_broker_2(c)
+            write(c, *[b"only"] * 3)
+            c.weir("topics", "trim", "t", "--before", str(first_trim), "--yes", check=False)
+            c.kill(1)
+            elect_broker_2(c)
+            write(c, *[b"other"] * 5)
+            c.restart(1)
+            c.wait_isr("t", [1, 2])
+            want = values(c, "t")[:second_trim]
+            c.weir("topics", "trim", "t", "--before", str(second_trim), "--yes")
+            entry, = (e["id"] for e in list_trash(c) if e["reason"] == "trimmed")
+            c.weir("trash", "restore", entry, "--as", "saved")
+            expect_eq(values(c, "saved"), want, f"the records after trims at {first_trim} and {second_trim}")
+            if first_trim > second_trim:
+                c.weir("trash", "restore", entry, "--as", "lost", "--at", "4", "--accept-loss")
+                expect_eq(values(c, "lost"), [b"shared"] + [b"only"] * 4, "the records that were given up")
 
 
 @test
@@ -415,7 +437,7 @@ def a_truncation_below_the_log_start_leaves_trimmed_records_in_the_trash():
         c.restart(1)
         hand_leadership_to(c, 1, [1, 2])
         expect_eq(values(c, "t"), [b"shared", b"other"], "the records")
-        c.weir("trash", "restore", trimmed["id"], "--as", "saved")
+        c.weir("trash", "restore", trimmed["id"], "--as", "saved", "--accept-loss")
         expect_eq(values(c, "saved"), [b"shared", b"only"], "the trimmed records")
 
 

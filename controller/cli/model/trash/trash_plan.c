@@ -189,14 +189,6 @@ static bool is_outdated(const struct trash_copy *c, const struct deleted_cuts *d
 			   c->entry->epoch < log_cuts_get_epoch(&deleted->cuts));
 }
 
-/* A replica that was behind its leader's log start could not compare the end of its log. */
-static int64_t get_committed_end(const Weir__TrashEntry *e)
-{
-	return e->reason == WEIR__TRASH_REASON__TRASH_LEADER_LOG_START
-		       ? i64_min(e->end, e->high_watermark)
-		       : e->end;
-}
-
 static struct trash_holder holder_of(struct arena *mem, const struct trash_copy *c, size_t n_max)
 {
 	struct trash_holder h = { .broker = c->broker,
@@ -204,9 +196,9 @@ static struct trash_holder holder_of(struct arena *mem, const struct trash_copy 
 				  .n_directories = 1,
 				  .start = c->entry->start,
 				  .end = c->entry->end,
-				  .committed_end = get_committed_end(c->entry),
 				  .cut = INT64_MAX,
 				  .damaged_from = -1,
+				  .doubtful_from = -1,
 				  .end_min = c->entry->end };
 
 	h.directories[0] = c->entry->directory;
@@ -276,28 +268,85 @@ static void plan_whole(struct arena *mem, struct copies all, const Weir__TrashEn
 			log_cuts_lower(&deleted->cuts, best->entry->log_epoch, INT64_MAX);
 }
 
-static bool is_in_sync(const struct trash_item *item, const struct image *im, int32_t partition,
-		       int32_t broker)
+static const struct image_partition *find_partition(const struct image *im,
+						    const Weir__TrashEntry *e)
 {
-	const struct image_topic *t = image_topic_by_id(im, item->topic_id);
-	const struct image_partition *p = t ? image_partition(t, partition) : NULL;
+	const struct image_topic *t = image_topic_by_id(im, topic_id_of(e));
 
-	return p && image_ids_has(&p->isr, broker);
+	return t ? image_partition(t, e->partition) : NULL;
+}
+
+/* A replica that was behind its leader's log start could not compare its uncommitted tail.  And an
+ * unclean election may have given up records that were already trimmed. */
+static int64_t find_valid_end(const struct image *im, const Weir__TrashEntry *e)
+{
+	const struct deleted_cuts *deleted =
+		deleted_cuts_find(im->deleted_cuts, topic_id_of(e), e->partition);
+	const struct image_partition *p = find_partition(im, e);
+	int64_t end = e->end;
+
+	if (kind_of(e) != TRASH_KIND_START || e->staged)
+		return end;
+	if (e->reason == WEIR__TRASH_REASON__TRASH_LEADER_LOG_START)
+		end = i64_min(end, e->high_watermark);
+	/* The epochs of a mirror's copy are its source's. */
+	if ((p || deleted) && e->has_log_epoch && e->log_epoch >= 0 && e->end > e->copied_end)
+		end = log_cuts_lower(p ? &p->cuts : &deleted->cuts, e->log_epoch, end);
+	return i64_max(end, e->start);
 }
 
 static bool is_better_run(const struct trash_item *item, const struct trash_holder *h,
 			  const struct trash_holder *than)
 {
-	int64_t at = item->at,
-		gain = h->committed_end - h->start - (than->committed_end - than->start);
+	int64_t at = item->at;
 
 	if (item->has_at && h->end != than->end && i64_min(h->end, than->end) <= at)
 		return h->end > than->end;
 	if (item->has_at && h->start != than->start && i64_max(h->start, than->start) > at)
 		return h->start < than->start;
-	if (gain == 0)
-		gain = h->end - h->committed_end - (than->end - than->committed_end);
-	return gain != 0 ? gain > 0 : h->has_remaining_log && !than->has_remaining_log;
+	if ((h->doubtful_from < 0) != (than->doubtful_from < 0))
+		return h->doubtful_from < 0;
+	if (h->end - h->start != than->end - than->start)
+		return h->end - h->start > than->end - than->start;
+	return h->has_remaining_log && !than->has_remaining_log;
+}
+
+static void offer_run(const struct trash_item *item, const struct image *im,
+		      const Weir__TrashEntry *first, struct trash_holder h,
+		      struct trash_partition_plan *plan)
+{
+	const struct image_partition *p = find_partition(im, first);
+
+	h.has_remaining_log = p && image_ids_has(&p->isr, h.broker);
+	if (image_broker_active(im, h.broker) &&
+	    (plan->n_holders == 0 || is_better_run(item, &h, &plan->holders[0]))) {
+		plan->holders[0] = h;
+		plan->n_holders = 1;
+	}
+}
+
+/* Each entry with doubtful records is a run of its own.  Returns the others. */
+static struct copies offer_doubtful(struct arena *mem, const struct trash_item *item,
+				    struct copies all, const struct image *im,
+				    struct trash_partition_plan *plan)
+{
+	struct trash_copy *valid = arena_must(mem, sizeof(*valid) * (size_t)(all.n + 1));
+	int32_t n = 0;
+
+	for (const struct trash_copy *c = all.v; c < all.v + all.n; c++) {
+		int64_t valid_end = find_valid_end(im, c->entry);
+		struct trash_holder h;
+
+		if (valid_end >= c->entry->end) {
+			valid[n++] = *c;
+			continue;
+		}
+		h = holder_of(mem, c, 1);
+		h.doubtful_from = valid_end;
+		h.end_min = c->entry->compacted ? h.start : h.end;
+		offer_run(item, im, c->entry, h, plan);
+	}
+	return (struct copies){ valid, n };
 }
 
 static const Weir__TrashEntry *find_omitted(struct copies all, const struct image *im,
@@ -319,37 +368,27 @@ static const Weir__TrashEntry *find_omitted(struct copies all, const struct imag
 static void plan_part(struct arena *mem, const struct trash_item *item, struct copies all,
 		      const struct image *im, struct trash_partition_plan *plan)
 {
-	for (int32_t i = 0; i < all.n;) {
-		const struct trash_copy *first = &all.v[i];
+	struct copies valid = offer_doubtful(mem, item, all, im, plan);
+
+	for (int32_t i = 0; i < valid.n;) {
+		const struct trash_copy *first = &valid.v[i];
 		int32_t n = 1;
-		int64_t end = first->entry->end, committed_end = get_committed_end(first->entry);
+		int64_t end = first->entry->end;
 		struct trash_holder h;
 
-		for (; item->kind != TRASH_KIND_TAIL && i + n < all.n &&
+		for (; item->kind != TRASH_KIND_TAIL && i + n < valid.n &&
 		       first[n].broker == first->broker && !first->entry->staged &&
-		       (first[n].entry->staged ||
-			(first[n].entry->start <= end && end == committed_end));
+		       (first[n].entry->staged || first[n].entry->start <= end);
 		     n++)
-			if (!first[n].entry->staged && first[n].entry->end > end) {
-				end = first[n].entry->end;
-				committed_end =
-					i64_max(committed_end, get_committed_end(first[n].entry));
-			}
+			end = first[n].entry->staged ? end : i64_max(end, first[n].entry->end);
 		h = holder_of(mem, first, (size_t)n);
 		for (int32_t k = 1; k < n; k++)
 			if (!first[k].entry->staged && first[k].entry->end > h.end) {
 				h.directories[h.n_directories++] = first[k].entry->directory;
 				h.end = first[k].entry->end;
 			}
-		h.committed_end = committed_end;
-		h.has_uncompared_end = committed_end < end;
-		h.has_remaining_log = is_in_sync(item, im, first->entry->partition, h.broker);
 		h.end_min = first[n - 1].entry->compacted ? h.start : h.end;
-		if (image_broker_active(im, h.broker) &&
-		    (plan->n_holders == 0 || is_better_run(item, &h, &plan->holders[0]))) {
-			plan->holders[0] = h;
-			plan->n_holders = 1;
-		}
+		offer_run(item, im, first->entry, h, plan);
 		i += n;
 	}
 	if (plan->n_holders > 0)

@@ -36,15 +36,15 @@ struct trash_holder {
 	char **directories;
 	size_t n_directories;
 	int64_t start, end;
-	int64_t committed_end; /* later records may be a former leader's, which its successor replaced */
 	int64_t cut; /* from here on, groups may have read other records than its own */
 	int64_t open_from; /* once staged: its first open transaction; -1: none */
 	int64_t end_min; /* a staged log that ends below this has lost records */
 	/* Once staged: the first offset that its files lacked, or -1; and the copy's directory. */
 	int64_t damaged_from;
 	char *staged;
-	bool has_uncompared_end; /* committed_end is below the end of its entries */
-	bool has_remaining_log; /* of trimmed records: it has the markers of their transactions */
+	/* Of trimmed records: from here on they may be ones that a later leader replaced; or -1. */
+	int64_t doubtful_from;
+	bool has_remaining_log; /* which has the markers of their transactions */
 };
 struct trash_partition_plan {
 	struct trash_holder holders[IMAGE_REPLICAS_MAX]; /* the longest log first */

@@ -315,13 +315,12 @@ static int replace_damaged_holder(const struct restore *r, int32_t partition)
 			plan_on_broker(r, partition, r->image->brokers[i]->id, wanted.start);
 		const struct trash_holder *o = &other.holders[0];
 
-		if (other.n_holders == 0 || o->broker == wanted.broker)
+		if (other.n_holders == 0 || o->broker == wanted.broker || o->doubtful_from >= 0)
 			continue;
-		if (o->start > wanted.start || o->end < wanted.end ||
-		    o->committed_end < wanted.committed_end) {
+		if (o->start > wanted.start || o->end < wanted.end) {
 			fprintf(stderr,
 				"note: broker %d is not used: its trash has offsets %lld to %lld\n",
-				o->broker, (long long)o->start, (long long)o->committed_end - 1);
+				o->broker, (long long)o->start, (long long)o->end - 1);
 			continue;
 		}
 		other.omitted = plan->omitted;
@@ -456,6 +455,17 @@ static int check_plans(const struct restore *r, const struct trash_list *list)
 			"was changed; --accept-loss restores what there is",
 			r->item->newest->topic);
 	for (int32_t p = 0; p < r->n; p++)
+		if (r->plans[p].n_holders > 0 && r->plans[p].holders[0].doubtful_from >= 0)
+			return cli_fail(
+				r->cli, CLI_UNSAFE,
+				"partition %d: only broker %d has these records, and a later "
+				"leader may "
+				"have replaced those from offset %lld on; nothing was changed. "
+				"%s--accept-loss restores them",
+				p, r->plans[p].holders[0].broker,
+				(long long)r->plans[p].holders[0].doubtful_from,
+				list->n_silent > 0 ? "Start the brokers that are down; or " : "");
+	for (int32_t p = 0; p < r->n; p++)
 		if (r->plans[p].may_lack_records)
 			return cli_fail(
 				r->cli, CLI_UNSAFE,
@@ -523,20 +533,6 @@ static void warn_of_omitted_records(const struct restore *r)
 				(long long)e->end - 1,
 				(long long)(e->start < r->plans[p].holders[0].start ? e->start
 										    : e->end - 1));
-	}
-}
-
-static void warn_of_uncompared_records(const struct restore *r)
-{
-	for (int32_t p = 0; r->item->kind == TRASH_KIND_START && p < r->n; p++) {
-		const struct trash_holder *h = &r->plans[p].holders[0];
-
-		if (r->plans[p].n_holders > 0 && h->has_uncompared_end)
-			fprintf(stderr,
-				"warning: %s-%d: broker %d was out of sync, so its records from "
-				"offset "
-				"%lld on may not be the ones that were committed\n",
-				r->name, p, h->broker, (long long)h->committed_end);
 	}
 }
 
@@ -656,7 +652,6 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 	if (cli_switch(cli, "dry-run")) {
 		print_result(&r, "would be restored");
 		warn_of_omitted_records(&r);
-		warn_of_uncompared_records(&r);
 		return CLI_OK;
 	}
 	code = stage_topic(&r);
@@ -668,7 +663,6 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 	print_result(&r, "restored");
 	note_whole_batches(&r);
 	warn_of_omitted_records(&r);
-	warn_of_uncompared_records(&r);
 	warn_of_open_transactions(&r);
 	return r.accepts_loss && uuid_eq(r.id, item->topic_id) ? check_cuts_recorded(&r) : CLI_OK;
 }
