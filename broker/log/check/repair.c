@@ -360,7 +360,7 @@ static bool is_welcome(const struct scrub_round *r, const struct batch *b)
 static bool may_revive_records(const struct scrub_round *r, const uint8_t *at, int64_t n)
 {
 	const struct scrub *s = &r->is;
-	int64_t bound = i64_max(r->order.compacted_to, r->order.expired_to), bytes = 0;
+	int64_t bound = i64_max(r->order.clean_to, r->order.expired_to), bytes = 0;
 	bool is_closed = false, has_txn = false;
 	struct batch b;
 

@@ -25,8 +25,7 @@ struct scrub_order {
 	int64_t from;
 	int64_t bound;    /* the high watermark: others have what lies below */
 	int64_t clean_to; /* compacted up to here: what others lack there was superseded */
-	/* At most up to there, this log lacks superseded or aborted records; and tombstones or markers. */
-	int64_t compacted_to, expired_to;
+	int64_t expired_to; /* below it this log may lack tombstones and markers */
 	struct epoch_entry *epochs; /* heap, moved; of the whole log */
 	int32_t n_epochs;
 	struct aborted_txn *aborted; /* the same: all that are known of the log */

@@ -238,7 +238,8 @@ static void gather(struct partition *p, void *arg)
 		return;
 	add(c, RECOVERY_POINT, topic, p->number, persist_recovery_point(p));
 	add(c, HIGH_WATERMARK, topic, p->number, p->replica.high_watermark);
-	if (partition_get_clean_end(p) > 0)
+	/* Only the checkpoint of a clean stop is trusted. */
+	if ((p->shard->is_stopping ? partition_get_clean_end(p) : p->compacted_to) > 0)
 		add(c, COMPACTED, topic, p->number, p->compacted_to);
 	if (p->reconcile.tombstones_removed_to > 0)
 		add(c, TOMBSTONES, topic, p->number, p->reconcile.tombstones_removed_to);

@@ -11,8 +11,8 @@
 #include <inttypes.h>
 #include <stdatomic.h>
 
-#include "broker/log/holes.h"
 #include "broker/log/check/scrub.h"
+#include "broker/log/holes.h"
 #include "broker/shard/partition/aborts.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/tasks/damage_hint.h"
@@ -88,12 +88,11 @@ static struct scrub_order order_for(const struct scrub_run *r)
 {
 	const struct partition *p = r->p;
 	int64_t from = r->is_urgent ? p->scrubbed.suspect : p->scrubbed.next;
-	bool was_compacted = plog_was_compacted(p->log);
 	struct scrub_order o = { .from = i64_max(from, plog_start(p->log)),
 				 .bound = i64_min(p->replica.high_watermark, aborts_told_to(p)),
-				 .clean_to = partition_get_clean_end(p),
-				 .compacted_to = was_compacted ? p->compacted_to : 0,
-				 .expired_to = was_compacted ? p->reconcile.expired_to : 0,
+				 .clean_to = p->compacted_to,
+				 .expired_to =
+					 plog_was_compacted(p->log) ? p->reconcile.expired_to : 0,
 				 .n_epochs = p->epochs.n,
 				 .n_aborted = p->aborted.n };
 
@@ -325,6 +324,16 @@ static void ask(struct scrub_run *r)
 	}
 }
 
+static const char *explain_loss(const struct scrub *s)
+{
+	if (s->has_refused_uncompacted)
+		return "these corrupt records can be repaired once another replica has compacted "
+		       "as "
+		       "far: run weir topics compact";
+	return "no replica has an intact copy of these corrupt records: fetches of them get an "
+	       "error";
+}
+
 static void lose(struct scrub_run *r)
 {
 	struct scrub_place place = { r->s->from, r->s->to, .is_lost = true };
@@ -334,16 +343,8 @@ static void lose(struct scrub_run *r)
 	else
 		r->lost[r->n_lost - 1].to = place.to;
 	if (!scrubbing_is_lost(r->p, place.from, place.to))
-		log_error(
-			"scrub",
-			r->s->has_refused_uncompacted
-				? "these corrupt records can be repaired once another replica has "
-				  "compacted as far: run weir topics compact"
-				: "no replica has an intact copy of these corrupt records: fetches "
-				  "of them "
-				  "get an error",
-			F_Z("partition", r->p->dir_name), F_I64("from", place.from),
-			F_I64("to", place.to));
+		log_error("scrub", explain_loss(r->s), F_Z("partition", r->p->dir_name),
+			  F_I64("from", place.from), F_I64("to", place.to));
 }
 
 static void ask_next(struct scrub_run *r)

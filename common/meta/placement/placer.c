@@ -209,7 +209,7 @@ static void count_racks(struct placer *p, const struct image_ids *ids, int32_t b
 	}
 }
 
-/* The replica to remove first is out of sync; then on a broker that is out of service; then not the
+/* The replica to remove first is out of sync; then on an unregistered broker; then not the
  * preferred leader; then in the fullest rack; then on the broker with the most replicas. */
 static int64_t burden(const struct placer *p, const struct placer_row *r, int32_t k)
 {

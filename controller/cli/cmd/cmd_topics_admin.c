@@ -226,7 +226,7 @@ static int tell_delete(struct cli *cli)
 		r->code = t ? KERR_NONE : KERR_UNKNOWN_TOPIC_OR_PARTITION;
 		if (t && !mirror_allows_deletion(v.image, t, why, sizeof(why))) {
 			r->code = KERR_POLICY_VIOLATION;
-			r->message = z_of(cli, cli_z(cli, str_of(why)));
+			r->message = z_of(cli, why);
 		}
 		r->has_partitions = r->has_replication_factor = t != NULL;
 		r->partitions = t ? t->n_partitions : 0;

@@ -159,8 +159,6 @@ const struct replica_offsets *offsets_find(const struct offsets *o, const struct
 	return &first[number].at;
 }
 
-/* An epoch starts where the previous one ends.  Only the leader of the caller's metadata is asked:
- * another one may have a different history. */
 enum err offsets_query_epoch_end(struct cli *cli, const struct epoch_query *q,
 				 struct epoch_entry *end)
 {
@@ -187,6 +185,8 @@ enum err offsets_query_epoch_end(struct cli *cli, const struct epoch_query *q,
 	return e;
 }
 
+/* An epoch starts where the previous one ends.  Only the leader of the caller's metadata is asked:
+ * another one may have a different history. */
 int64_t offsets_find_epoch_start(struct cli *cli, const struct image_topic *t, int32_t number,
 				 int32_t leader_epoch)
 {
