@@ -3,16 +3,11 @@
  * look at each, and the truth of cluster.h. */
 #include "tests/sim/check/check.h"
 
-#include <stdarg.h>
-#include <stdio.h>
-
 #include "broker/log/journal/log_journal.h"
 #include "broker/shard/replication/stream_priv.h"
 #include "broker/shard/serve/read.h"
 #include "tests/sim/check/check_tier.h"
 #include "tests/sim/workload/table.h"
-
-#define DETAIL_BYTES 300
 
 static void check_replica(struct cluster *, int broker, struct sim_topic *, int partition);
 static void check_absence(struct spot *);
@@ -25,49 +20,6 @@ static void check_advance(const struct spot *);
 static void remember(struct spot *);
 static void check_told(struct sim_topic *, int partition, struct promise);
 static void check_promise(const struct sim_topic *, int partition, struct promise);
-
-void spot_broken(const struct spot *s, int rule, const char *fmt, ...)
-{
-	char detail[DETAIL_BYTES];
-	va_list args;
-
-	va_start(args, fmt);
-	vsnprintf(detail, sizeof(detail), fmt, args);
-	va_end(args);
-	rule_broken(rule, "%s-%d on broker %d in epoch %d: %s", s->topic->name, s->number,
-		    s->broker + 1, s->p ? s->p->replica.leader_epoch : -1, detail);
-}
-
-static struct spot spot_of(struct cluster *c, int broker, struct sim_topic *t, int number)
-{
-	struct truth *truth = &t->truth[number];
-
-	return (struct spot){
-		c,
-		broker,
-		t,
-		number,
-		truth,
-		&truth->views[broker],
-		cluster_replica(c, broker, t, number),
-	};
-}
-
-bool spot_at(struct spot *s, struct cluster *c, int broker, struct sim_topic *t, int number)
-{
-	*s = spot_of(c, broker, t, number);
-	return s->p && !plog_failed(s->p->log);
-}
-
-bool spot_is_registered(const struct spot *s)
-{
-	const struct image_broker *known =
-		s->c->decided ? image_broker(s->c->decided, s->broker + 1) : NULL;
-	const struct boot *boot = s->c->broker[s->broker]->broker;
-
-	return known && boot && !known->is_fenced &&
-	       uuid_eq(known->incarnation, boot->broker.incarnation);
-}
 
 void check_machine(struct cluster *c, const struct machine *m)
 {

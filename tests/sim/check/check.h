@@ -22,16 +22,17 @@ no_return void spot_broken(const struct spot *, int rule, const char *fmt, ...) 
 bool spot_at(struct spot *, struct cluster *, int broker, struct sim_topic *, int partition);
 /* Its broker is in service by the controller's word, with the process that runs now. */
 bool spot_is_registered(const struct spot *);
-/* 7, 8: the high watermark, the ISR or a log end moved. */
-void check_candidates(struct cluster *, struct sim_topic *, int partition);
-
-/* check_log.c */
 #define SPOT_READ_BYTES (1 << 20)
 struct piece { /* bytes of a log that were copied out; they live until the next are */
 	const uint8_t *at;
 	int64_t n;
 };
 struct piece spot_read(const struct spot *, int64_t offset, int64_t max); /* a batch at least */
+
+/* 7, 8: the high watermark, the ISR or a log end moved. */
+void check_candidates(struct cluster *, struct sim_topic *, int partition);
+
+/* check_log.c */
 void check_write_down(struct spot *, int64_t base_offset); /* the next batch of the truth */
 void check_reopened(struct spot *); /* a new process opened the log */
 void check_log(struct spot *);      /* the log may have grown or been cut */

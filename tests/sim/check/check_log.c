@@ -93,25 +93,6 @@ static int64_t follow_piece(struct spot *s, int64_t offset)
 	return offset;
 }
 
-struct piece spot_read(const struct spot *s, int64_t offset, int64_t max)
-{
-	static uint8_t bytes[SPOT_READ_BYTES];
-	struct plog_read part;
-	enum err e = observe_span(cluster_get_log(s->p), offset, s->p->replica.log_end, max, true,
-				  &part);
-	bool is_whole;
-
-	if (e || part.n == 0)
-		spot_broken(s, 12, "offset %lld cannot be read: %s", (long long)offset,
-			    err_text(e));
-	ASSERT(part.n <= SPOT_READ_BYTES);
-	is_whole = disk_copy_out(part.file, part.at, (size_t)part.n, bytes);
-	file_put(part.file);
-	if (!is_whole)
-		spot_broken(s, 12, "the file of offset %lld is too short", (long long)offset);
-	return (struct piece){ bytes, part.n };
-}
-
 /* After a restart the log may begin earlier than the cache, which was cut at a start that had not
  * been written down yet. */
 static bool is_epoch_known(const struct spot *s, const struct batch *b)
