@@ -139,6 +139,7 @@ class Stepped:
     def finish(self, code=0):
         said = b"".join(iter(lambda: os.read(self.out, 4096), b""))
         expect_eq(self.process.wait(), code, f"exit code ({said[-500:]})")
+        return said
 
 
 def transact(p, end, *records):
@@ -394,6 +395,9 @@ def a_restore_leaves_alone_what_others_change_meanwhile():
             run.finish()
         expect(str(90 * DAY_MS) in c.weir("configs", "get", "topics/copy", "retention.ms").stdout, "the operator's retention is gone")
         expect_eq(send_ok(producer(c), "copy", "next"), 1, "the next offset")
+        with Stepped(c, "WeirAppend", 2, "restore", d, "t", "--as", "short") as run:
+            c.weir("configs", "set", "topics/short", "retention.bytes=1", "--yes")
+            expect(b"the new retention.bytes will delete" in run.finish(), "no warning of the operator's limit")
         with Stepped(c, "WeirAppend", 2, "restore", d, "t", "--as", "replaced") as run:
             c.weir("topics", "delete", "replaced", "--yes")
             c.create("replaced", rf=1, retention_ms=-1)

@@ -426,8 +426,12 @@ static void keep_changed_values(struct restore_run *r, struct restore_target *t,
 static void raise_limit(struct restore_run *r, struct restore_target *t, struct config_list *list,
 			const char *name, int64_t value)
 {
-	if (!str_null(find_changed_value(r, t, name)))
+	if (!str_null(find_changed_value(r, t, name))) {
+		restore_add_note(r, t,
+				 arena_printf(&r->cli->mem,
+					      "the new %s will delete restored records", name));
 		return;
+	}
 	set_config(r, list, name, text_of_number(r, value));
 	restore_add_note(
 		r, t,
@@ -438,13 +442,23 @@ static void raise_limit(struct restore_run *r, struct restore_target *t, struct 
 			name, (long long)value, t->name, name, saved_config(t->source, name)));
 }
 
+static int64_t find_final_limit(const struct restore_run *r, const struct restore_target *t,
+				const char *name)
+{
+	struct str changed = find_changed_value(r, t, name);
+	int64_t limit;
+
+	return str_null(changed) || parse_i64(changed, &limit) ? saved_number(t->source, name)
+							       : limit;
+}
+
 /* Retention goes by the records' timestamps, which are as old as the backup and older. */
 static void protect_records(struct restore_run *r, struct restore_target *t,
 			    struct config_list *list)
 {
 	const char *policy = saved_config(t->source, "cleanup.policy");
-	int64_t retention_ms = saved_number(t->source, "retention.ms");
-	int64_t retention_bytes = saved_number(t->source, "retention.bytes");
+	int64_t retention_ms = find_final_limit(r, t, "retention.ms");
+	int64_t retention_bytes = find_final_limit(r, t, "retention.bytes");
 	int64_t age_ms = -1, bytes = 0, now_ms = time_now_ms();
 
 	if (cli_switch(r->cli, "keep-retention") || (policy && !strstr(policy, "delete")))
