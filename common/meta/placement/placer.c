@@ -209,14 +209,14 @@ static void count_racks(struct placer *p, const struct image_ids *ids, int32_t b
 	}
 }
 
-/* The replica to remove first is out of sync; then on an unregistered broker; then not the
+/* The replica to remove first is out of sync; then on a broker that takes no replicas; then not the
  * preferred leader; then in the fullest rack; then on the broker with the most replicas. */
 static int64_t burden(const struct placer *p, const struct placer_row *r, int32_t k)
 {
 	const struct seat *s = seat_of(p, r->replicas.v[k]);
 	int64_t stale = r->is_stale >> k & 1, follows = k > 0;
 
-	if (s == NULL)
+	if (s == NULL || !s->takes)
 		return stale << 62 | INT64_C(1) << 61;
 	return stale << 62 | follows << 60 | (int64_t)p->racks[s->rack].in_row << 32 | s->holds.all;
 }
