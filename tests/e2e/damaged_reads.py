@@ -223,6 +223,34 @@ def a_compacted_peer_repairs_a_log_unless_it_has_removed_tombstones():
 
 
 @test
+def equally_compacted_replicas_repair_each_other_whatever_the_checkpoint_says():
+    def compact_without_tombstone():
+        send_ok(p, "t", b"x", key="later")
+        c.weir("topics", "compact", "t")
+        return all(b"gone" not in c.log_bytes(broker, "t") for broker in (1, 2))
+
+    for has_checkpoint in (True, False):
+        with Cluster(2) as c:
+            c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact", delete_retention_ms=1)
+            p = producer(c)
+            for key, value in ("first", b"x"), ("gone", b"x"), ("kept", b"damaged"), ("gone", None):
+                send_ok(p, "t", value, key=key)
+            wait_for(compact_without_tombstone, 30, "the removal of the tombstone")
+            want = values(c, "t")
+            c.restart(1)    # moves the recovery point past the damage
+            c.wait_isr("t", [1, 2])
+            c.kill(1)
+            directory = pathlib.Path(c.log_dir(1, "t"))
+            log, = (f for f in directory.glob("*.log") if b"damaged" in f.read_bytes())
+            log.write_bytes(log.read_bytes().replace(b"damaged", b"DAMAGED"))
+            if not has_checkpoint:
+                directory.with_name("cleaner-offset-checkpoint").unlink(missing_ok=True)
+            c.restart(1)
+            lead_with(c, "t", 1, (1, 2))
+            expect_eq(values(c, "t"), want, "the records")
+
+
+@test
 def a_repair_brings_back_no_record_that_compaction_has_removed():
     def roll_until(condition, what):
         wait_for(lambda: send_ok(p, "t", b"filler", key="filler") and condition(), 60, what)

@@ -353,30 +353,41 @@ static bool is_welcome(const struct scrub_round *r, const struct batch *b)
 				      (r->is_dense || b->n_records == b->last_offset_delta + 1)));
 }
 
-/* A replica that has compacted less may have records that this log has removed.  A superseded one
- * only needs another compaction.  But a value would outlive its removed tombstone, and an aborted
- * record would be taken for a committed one.  Batches that close the gap and fit into it have no
- * such record. */
-static bool may_revive_records(const struct scrub_round *r, const uint8_t *at, int64_t n)
+struct offer { /* the batches of another replica that belong into the gap */
+	int64_t bytes;
+	bool is_whole; /* they reach from its start to its end */
+	bool has_txn;
+};
+
+static struct offer measure_offer(const struct scrub_round *r, const uint8_t *at, int64_t n)
 {
-	const struct scrub *s = &r->is;
-	int64_t bound = i64_max(r->order.clean_to, r->order.expired_to), bytes = 0;
-	bool is_closed = false, has_txn = false;
+	struct offer o = { 0 };
+	bool is_closed = false;
 	struct batch b;
 
-	if (s->from >= bound || s->source_compacted_to >= bound)
-		return false;
 	for (; !is_closed && batch_view(&b, at, n) == BATCH_OK && b.size <= n;
 	     at += b.size, n -= b.size) {
-		is_closed = batch_last_offset(&b) + 1 >= s->to;
-		if (batch_last_offset(&b) < s->from || b.base_offset >= s->to)
+		is_closed = batch_last_offset(&b) + 1 >= r->is.to;
+		if (batch_last_offset(&b) < r->is.from || b.base_offset >= r->is.to)
 			continue;
-		bytes += b.size;
-		has_txn |= (b.attributes & BATCH_TRANSACTIONAL) != 0;
+		o.bytes += b.size;
+		o.has_txn |= (b.attributes & BATCH_TRANSACTIONAL) != 0;
 	}
-	if (bytes == 0 || (is_closed && s->from == r->next_offset && bytes <= r->gap_end - r->at))
+	o.is_whole = is_closed && r->is.from == r->next_offset;
+	return o;
+}
+
+/* A replica that has compacted less may have records that this log has removed.  A superseded one
+ * only needs another compaction.  But a value would outlive its removed tombstone, and an aborted
+ * record would be taken for a committed one.  Batches that fit into the gap have no such record. */
+static bool may_revive_records(const struct scrub_round *r, struct offer o)
+{
+	int64_t bound = i64_max(r->order.clean_to, r->order.expired_to);
+
+	if (r->is.from >= bound || r->is.source_compacted_to >= bound || o.bytes == 0 ||
+	    (o.is_whole && o.bytes <= r->gap_end - r->at))
 		return false;
-	return has_txn || s->from < r->order.expired_to;
+	return o.has_txn || r->is.from < r->order.expired_to;
 }
 
 static void gap_closed(struct scrub_round *r)
@@ -410,15 +421,19 @@ bool scrub_give(struct scrub *s, const uint8_t *at, size_t n, bool is_all)
 {
 	struct scrub_round *r = CONTAINER_OF(s, struct scrub_round, is);
 	int64_t from = s->from;
-	bool is_past = is_all && !must_be_whole(r);
+	struct offer offer = measure_offer(r, at, (int64_t)n);
+	bool is_past;
 	enum err e = ERR_OK;
 	struct batch b;
 
 	ASSERT(s->state == SCRUB_WANTS);
-	if (may_revive_records(r, at, (int64_t)n)) {
+	if (may_revive_records(r, offer)) {
 		s->has_refused_uncompacted = true;
 		return false;
 	}
+	/* Batches of exactly the damaged size lack no record that this log had. */
+	s->accepts_holes |= offer.is_whole && offer.bytes > 0 && offer.bytes == r->gap_end - r->at;
+	is_past = is_all && !must_be_whole(r);
 	while (e == ERR_OK && !is_past && s->from < s->to &&
 	       batch_view(&b, at, (int64_t)n) == BATCH_OK && b.size <= (int64_t)n) {
 		if (!batch_crc_ok(&b))

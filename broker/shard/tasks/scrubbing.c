@@ -302,7 +302,7 @@ static void describe_place(const struct partition *p, const struct scrub_place *
 {
 	const char *cause = "no replica has";
 	const char *advice = "start any broker that may have an intact replica; in a compacted "
-			     "topic, let another replica lead";
+			     "topic, run weir topics compact, or let another replica lead";
 	int64_t needed_bytes = v->awaited_bytes + atomic_load(&p->shard->broker->free_bytes_min);
 	char space_advice[128];
 
