@@ -334,7 +334,8 @@ static enum err weigh(const struct plog *l, const struct plog_batch *b, int n,
 
 		if (v->base_offset < next || v->size < BATCH_HEADER_BYTES)
 			return ERR_INVALID;
-		in->has_gap |= v->base_offset > next;
+		in->has_gap |= v->base_offset > next ||
+			       (l->config.compacted && v->n_records <= v->last_offset_delta);
 		next = batch_last_offset(v) + 1;
 		in->bytes += v->size;
 		in->max_time_ms = i64_max(in->max_time_ms, v->max_timestamp_ms);

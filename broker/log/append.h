@@ -11,7 +11,7 @@ struct append_plan { /* describes the batches of one append */
 	int64_t bytes, first_offset, last_offset, max_time_ms;
 	int64_t now_ms;
 	int32_t n_batches;
-	bool has_gap;
+	bool has_gap;       /* between batches, or within one of a compacted log */
 	bool opens_indexes; /* of an empty segment, so that no later append waits for them */
 };
 

@@ -55,6 +55,7 @@ static void assign_role(struct partition *p, const struct image_partition *ip, i
 	struct replica_peer known[REPLICAS_MAX];
 	int32_t n = known_peers(p, ip, known);
 
+	reconcile_adopt_loss(p);
 	partition_step(
 		p, &(struct replica_event){ .kind = REPLICA_EV_ASSIGNED,
 					    .now_ms = env_mono_ms(p->shard->env),

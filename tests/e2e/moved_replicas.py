@@ -385,6 +385,75 @@ def a_copied_log_with_a_compacted_batch_is_fetched_again_after_a_loss():
         expect_eq(read_table(c), {b"a": b"shared", b"b": b"last", b"c": b"other"}, "the table")
 
 
+def drop_last_batch(c, broker):
+    """As if the broker had been killed before it fetched that batch."""
+    segment = max(path for path in Path(c.log_dir(broker, "t")).glob("*.log") if path.stat().st_size)
+    data, last, end = segment.read_bytes(), 0, 0
+    while end < len(data):
+        last, end = end, end + 12 + int.from_bytes(data[end + 8:end + 12], "big")
+    os.truncate(segment, last)
+
+
+def count_refetches(c, broker):
+    return c.log_text(broker).count("compacted before a loss")
+
+
+@test
+def a_compacted_copy_that_ends_at_the_loss_is_fetched_again_once():
+    """Broker 3 neither truncates nor lacks an offset, and no record follows the election."""
+    for linger_ms in (0, 300):    # compaction removes a batch, or a record of one
+        with Cluster(conf={"replica.high.watermark.checkpoint.interval.ms": 3600000}) as c:
+            c.create("t", [[1, 2, 3]], min_insync_replicas=1, cleanup_policy="compact")
+            c.kill(3)
+            c.wait_isr("t", [1, 2])
+            p = producer(c, linger_ms=linger_ms)
+            p.produce("t", b"shared", b"a", 0)
+            if not linger_ms:
+                p.flush()
+            send_ok(p, "t", b"last", key=b"b")
+            c.weir("topics", "compact", "t", check=False)
+            c.kill(2)
+            c.wait_isr("t", [1])
+            send_ok(p, "t", b"lost", key=b"a")
+            c.weir("topics", "compact", "t", check=False)
+            c.restart(3)
+            c.wait_isr("t", [1, 3])
+            c.kill(3)
+            c.wait_isr("t", [1])
+            drop_last_batch(c, 3)
+            c.kill(1)
+            c.restart(2)
+            wait_for(lambda c=c: elect_unclean(c) == 2, 30, "the unclean election")
+            c.restart(3)
+            hand_leadership_to(c, 3, [2, 3])
+            expect_eq(read_table(c), {b"a": b"shared", b"b": b"last"}, f"the table (linger {linger_ms})")
+            c.weir("topics", "compact", "t", check=False)
+            for broker in (3, 2, 3):
+                stop(c, broker)
+                c.wait_isr("t", [5 - broker])
+                c.restart(broker)
+                c.wait_isr("t", [2, 3])
+            expect_eq([count_refetches(c, broker) for broker in (2, 3)], [0, 1], "the refetches of brokers 2 and 3")
+
+
+@test
+def a_log_that_was_never_compacted_and_ends_at_the_loss_is_kept():
+    with Cluster() as c:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=1, cleanup_policy="compact")
+        p = producer(c)
+        send_ok(p, "t", b"shared", key=b"a")
+        for broker, isr in ((3, [1, 2]), (2, [1])):
+            c.kill(broker)
+            c.wait_isr("t", isr)
+        send_ok(p, "t", b"lost", key=b"a")
+        c.kill(1)
+        elect_broker_2(c)
+        c.restart(3)
+        hand_leadership_to(c, 3, [2, 3])
+        expect_eq(read_table(c), {b"a": b"shared", b"c": b"other"}, "the table")
+        expect_eq(count_refetches(c, 3), 0, "the refetches of broker 3")
+
+
 def restore_all(c):
     """Returns the reason and the values of each entry."""
     found = []

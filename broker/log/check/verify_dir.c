@@ -197,8 +197,8 @@ static void check_end(struct whole *w, const struct checkpoint_row *row, bool wa
 static void check_checkpoints(struct whole *w)
 {
 	static const char *const files[] = { CHECKPOINT_RECOVERY_POINT, CHECKPOINT_HIGH_WATERMARK,
-					     CHECKPOINT_LOG_START, CHECKPOINT_COMPACTED,
-					     CHECKPOINT_TOMBSTONES };
+					     CHECKPOINT_LOG_START,      CHECKPOINT_COMPACTED,
+					     CHECKPOINT_TOMBSTONES,     CHECKPOINT_LOSS_EPOCH };
 	struct env *env = w->v->env;
 	struct position_file position;
 	struct meta_properties meta;

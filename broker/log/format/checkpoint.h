@@ -15,6 +15,7 @@
 #define CHECKPOINT_LOG_START      "log-start-offset-checkpoint"
 #define CHECKPOINT_COMPACTED      "cleaner-offset-checkpoint"
 #define CHECKPOINT_TOMBSTONES     ".weir_tombstones-checkpoint"
+#define CHECKPOINT_LOSS_EPOCH     ".weir_loss-epoch-checkpoint" /* has epochs, not offsets */
 
 #define CHECKPOINT_BYTES_MAX ((size_t)64 << 20) /* room for over 200,000 of the longest names */
 

@@ -23,11 +23,11 @@
 
 #define ARENA_BYTES_MAX ((size_t)256 << 20)
 #define START_DELAY_MS 10 /* lets the partitions of one trim share a round */
-enum { RECOVERY_POINT, HIGH_WATERMARK, LOG_START, COMPACTED, TOMBSTONES, KINDS };
+enum { RECOVERY_POINT, HIGH_WATERMARK, LOG_START, COMPACTED, TOMBSTONES, LOSS_EPOCH, KINDS };
 
 static const char *const names[KINDS] = { CHECKPOINT_RECOVERY_POINT, CHECKPOINT_HIGH_WATERMARK,
-					  CHECKPOINT_LOG_START, CHECKPOINT_COMPACTED,
-					  CHECKPOINT_TOMBSTONES };
+					  CHECKPOINT_LOG_START,      CHECKPOINT_COMPACTED,
+					  CHECKPOINT_TOMBSTONES,     CHECKPOINT_LOSS_EPOCH };
 
 struct rows {
 	struct checkpoint_row *v; /* heap */
@@ -243,6 +243,8 @@ static void gather(struct partition *p, void *arg)
 		add(c, COMPACTED, topic, p->number, p->compacted_to);
 	if (p->reconcile.tombstones_removed_to > 0)
 		add(c, TOMBSTONES, topic, p->number, p->reconcile.tombstones_removed_to);
+	if (p->reconcile.checked_loss_epoch > 0)
+		add(c, LOSS_EPOCH, topic, p->number, p->reconcile.checked_loss_epoch);
 }
 
 static void gather_unopened(struct dir_writer *c)
@@ -267,6 +269,8 @@ static void gather_unopened(struct dir_writer *c)
 			add(c, COMPACTED, topic, number, r->compacted_to);
 		if (r->tombstones_removed_to > 0)
 			add(c, TOMBSTONES, topic, number, r->tombstones_removed_to);
+		if (r->checked_loss_epoch > 0)
+			add(c, LOSS_EPOCH, topic, number, r->checked_loss_epoch);
 	}
 }
 

@@ -109,7 +109,8 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 			return fetch_anew(p, r);
 		p->reconcile.tombstones_removed_to = r->tombstones_removed_to;
 	}
-	if (reconcile_continues_compacted(p, r->records.at, r->records.n))
+	if ((r->is_ineligible && reconcile_may_lack_keys(p)) ||
+	    reconcile_continues_compacted(p, r->records.at, r->records.n))
 		return restart_log(p, r->log_start_offset, overcompacted, NULL);
 	/* Without its records the response still tells the log start, which frees space.  A leader
 	 * that has not heard of the full disk yet is told at once. */
@@ -202,6 +203,8 @@ static void end_cut(struct discard_cut *c, enum err e)
 {
 	struct partition *p = c->change.p;
 
+	if (!e)
+		reconcile_note_cut(p);
 	if (!e && c->batch.at)
 		counts_add(&p->shard->counts, p->counts, COUNT_COPIED_IN, c->batch.size);
 	follow_end_cut(p, judge_cut(p, c, e));

@@ -206,7 +206,8 @@ static void fill_fetch(struct follow *f, struct fetch_request *in)
 		t->partitions[0].producers_from = producer_sync_from(p);
 		t->partitions[0].is_full = p->follow.told_full = is_full(p);
 		t->partitions[0].stream_token = p->follow.stream_token;
-		t->partitions[0].is_probe = p->follow.is_probing;
+		t->partitions[0].may_lack_keys = reconcile_may_lack_keys(p);
+		t->partitions[0].is_probe = p->follow.is_probing || reconcile_may_lack_keys(p);
 		p->follow.in_session = true;
 		p->follow.is_urgent = false;
 	}

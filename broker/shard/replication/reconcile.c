@@ -217,19 +217,44 @@ bool reconcile_truncates_compacted(const struct partition *p, int64_t offset)
 	       divergence_may_be_overcompacted(&f, epoch_cache_at(&p->epochs, offset));
 }
 
-/* Only the first records after a loss are judged: what follows them is the new leader's. */
+static bool is_loss_checked(const struct partition *p)
+{
+	return p->reconcile.checked_loss_epoch == p->reconcile.loss_epoch;
+}
+
+/* For the fetches that count: those of a log without gaps, and all that a leader of 0.3.0 gets.
+ * The replica cannot have joined the ISR while it lacks records from before the loss. */
 bool reconcile_continues_compacted(struct partition *p, const uint8_t *records, int64_t n)
 {
-	struct divergence_facts f = gather_facts(p);
 	struct batch first;
 
-	if (p->reconcile.compared_loss_epoch == f.metadata->loss_epoch || n <= 0 ||
-	    batch_view(&first, records, n) != BATCH_OK)
+	if (is_loss_checked(p) || n <= 0 || batch_view(&first, records, n) != BATCH_OK)
 		return false;
-	if (plog_has_holes(p->log) && divergence_may_be_overcompacted(&f, first.leader_epoch))
+	if (first.leader_epoch < p->reconcile.loss_epoch)
 		return true;
-	p->reconcile.compared_loss_epoch = f.metadata->loss_epoch;
+	p->reconcile.checked_loss_epoch = p->reconcile.loss_epoch;
 	return false;
+}
+
+bool reconcile_may_lack_keys(const struct partition *p)
+{
+	return !is_loss_checked(p) && plog_was_compacted(p->log);
+}
+
+void reconcile_adopt_loss(struct partition *p)
+{
+	struct divergence_facts f = gather_facts(p);
+
+	p->reconcile.loss_epoch = f.metadata->loss_epoch;
+	if (!plog_has_holes(p->log) ||
+	    !divergence_may_be_overcompacted(&f, epoch_cache_latest(&p->epochs)))
+		p->reconcile.checked_loss_epoch = p->reconcile.loss_epoch;
+}
+
+void reconcile_note_cut(struct partition *p)
+{
+	if (plog_start(p->log) == plog_end(p->log))
+		p->reconcile.checked_loss_epoch = p->reconcile.loss_epoch;
 }
 
 bool reconcile_missed_tombstones(const struct partition *p, int64_t leaders)

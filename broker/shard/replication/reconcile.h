@@ -24,6 +24,11 @@ bool reconcile_continues_compacted(struct partition *, const uint8_t *records, i
 /* The same.  is_ineligible: the leader says so of this replica, whose own metadata may be late. */
 bool reconcile_has_uncompared_tail(const struct partition *, int64_t leader_start,
 				   bool is_ineligible);
+/* May compaction have removed values from this log in favour of records that an accepted loss took?
+ * The replica's fetches then do not count, and the leader sends it back to the log start. */
+bool reconcile_may_lack_keys(const struct partition *);
+void reconcile_adopt_loss(struct partition *); /* before the replica takes a role */
+void reconcile_note_cut(struct partition *);   /* an empty log lacks no keys */
 /* Leader: is the follower known to be in neither the ISR nor the ELR? */
 bool reconcile_is_ineligible(const struct partition *, int32_t follower);
 /* Leader, for a follower's fetch.  True: the follower must begin again at the log start. */

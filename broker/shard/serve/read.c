@@ -216,13 +216,20 @@ static void tell_divergence(const struct read_call *c, struct read_op *op, struc
 }
 
 /* The fetch does not count, and gets its response at once.  Followers of 0.3.0 would not go back,
- * and send no probes. */
+ * and send no probes.  A replica that may be elected must not empty its log: it retries until both
+ * sides have the same metadata. */
 static bool send_back_to_start(const struct read_call *c, struct read_op *op,
 			       const struct partition *p)
 {
-	if (c->replica < 0 || !op->is_probe ||
+	if (c->replica < 0 || !op->is_probe)
+		return false;
+	if (!op->may_lack_keys &&
 	    !reconcile_skips_records(p, c->replica, op->offset, op->last_fetched_epoch))
 		return false;
+	if (!reconcile_is_ineligible(p, c->replica)) {
+		op->error = KERR_LEADER_NOT_AVAILABLE;
+		return true;
+	}
 	tell_offsets(c, op, p);
 	op->is_ineligible = op->has_more = true;
 	return true;

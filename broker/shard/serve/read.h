@@ -34,6 +34,7 @@ struct read_op {
 	int64_t stream_token;   /* stream.h */
 	bool is_full;           /* the follower's disk is (space.h) */
 	bool is_probe;          /* no records, but a response at once if there are any (follow.h) */
+	bool may_lack_keys;     /* a probe that must not count (reconcile_may_lack_keys) */
 	bool wants_news; /* a follower with a session: it shall know high watermark and log start */
 	int64_t told_high_watermark, told_log_start; /* what it was told last; -1: nothing yet */
 	/* the answer */
