@@ -200,8 +200,10 @@ def leadership_avoids_a_full_replica_in_the_isr():
         c.weir("cluster", "can-restart", "1")
         c.create("new", [[1, 2, 3]])
         expect_eq(c.partition("new")["leader"], 2, "the new topic's leader")
-        done = c.weir("leaders", "balance", check=False)
-        expect("on a full disk" in done.stdout + done.stderr, f"the balancing names no cause: {done.stdout}")
+        for words in (["balance"], ["elect", "new-0"], ["elect", "--all"], ["elect", "new-0", "--to", "1"]):
+            for flags in (["--dry-run"], []):
+                done = c.weir("leaders", *words, *flags, check=False)
+                expect(done.returncode == 1 and "on a full disk" in done.stderr, f"{words} {flags}: {done.returncode} {done.stderr}")
         c.kill(3)
         expect_eq(c.wait_leader("t", other_than=3), 2, "the leader after a failure")
         c.restart(3)

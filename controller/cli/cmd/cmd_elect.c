@@ -4,6 +4,7 @@
  * before is kept to say what changed. */
 #include "common/base/text.h"
 #include "common/meta/config/balancer_conf.h"
+#include "common/meta/demotion.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/client/link.h"
@@ -114,9 +115,9 @@ static void tell_leaders(const struct view *v, const Weir__ElectLeaders *elect)
 
 /* ---- balance, move ------------------------------------------------------------------------- */
 
-/* Partitions whose preferred replica could lead and does not. */
-static int away(struct cli *cli, const struct view *v, const struct plan *only,
-		Weir__ElectLeaders *out)
+/* The partitions that their preferred replica does not lead. */
+static void list_not_preferred(struct cli *cli, const struct view *v, const struct plan *only,
+			       bool needs_sync, Weir__ElectLeaders *out)
 {
 	size_t cap = 1;
 	struct view_walk w;
@@ -130,12 +131,11 @@ static int away(struct cli *cli, const struct view *v, const struct plan *only,
 	while (view_walk_partition(&w)) {
 		const struct image_partition *p = w.partition;
 
-		if (p->replicas.n && p->leader >= 0 && !census_is_preferred(p) &&
-		    image_ids_has(&p->isr, p->replicas.v[0]) &&
+		if (p->replicas.n && p->leader != p->replicas.v[0] &&
+		    (image_ids_has(&p->isr, p->replicas.v[0]) ? p->leader >= 0 : !needs_sync) &&
 		    (!only || plan_has(only, w.topic->name, w.number)))
 			add_partition(cli, out, w.topic->name, w.number);
 	}
-	return (int)out->n_partitions;
 }
 
 static const struct out_column columns[] = {
@@ -171,28 +171,42 @@ static void print_intent(struct cli *cli, const struct view *v, const Weir__Elec
 	out_end(&o);
 }
 
-/* Returns the number of partitions whose preferred replica is out of sync, and names the first. */
-static size_t report_unelectable(struct cli *cli, const struct view *v, const struct plan *only)
+/* For a dry run.  True: the controller would not elect the broker; the first few are named. */
+static bool report_unelectable(struct cli *cli, const struct view *v, struct str topic,
+			       int32_t number, int32_t broker, size_t *n_failed)
 {
-	struct view_walk w;
-	size_t n = 0;
+	const struct image_partition *p =
+		image_partition(image_topic_named(v->image, topic), number);
+	const char *obstacle = image_ids_has(&p->isr, broker)
+				       ? demotion_find_obstacle(v->image, p, broker)
+				       : "not in sync";
 
-	view_walk_init(&w, v, NULL, 0);
-	while (view_walk_partition(&w)) {
-		const struct image_partition *p = w.partition;
+	if (!obstacle || p->leader == broker)
+		return false;
+	if (++*n_failed <= KEPT_SHOWN_MAX)
+		(void)cli_fail(
+			cli, CLI_FAILED,
+			"cannot elect a leader for %s%s: broker %d, the preferred replica, is %s",
+			cli_name_partition(cli, topic, number), standing(cli, p), broker, obstacle);
+	return true;
+}
 
-		if (p->replicas.n && !image_ids_has(&p->isr, p->replicas.v[0]) &&
-		    (!only || plan_has(only, w.topic->name, w.number)) && ++n <= KEPT_SHOWN_MAX)
-			(void)cli_fail(
-				cli, CLI_FAILED,
-				"cannot elect a leader for %s%s: broker %d, the preferred replica, "
-				"is not in sync",
-				cli_name_partition(cli, w.topic->name, w.number), standing(cli, p),
-				p->replicas.v[0]);
+/* Removes the preferred elections that would fail, and returns their number. */
+static size_t drop_unelectable(struct cli *cli, const struct view *v, Weir__ElectLeaders *e)
+{
+	size_t n = 0, n_failed = 0;
+
+	for (size_t i = 0; i < e->n_partitions; i++) {
+		Weir__ElectPartition *p = e->partitions[i];
+
+		if (!report_unelectable(cli, v, str_of(p->topic), p->partition,
+					partition_of(v, p)->replicas.v[0], &n_failed))
+			e->partitions[n++] = p;
 	}
-	if (n > KEPT_SHOWN_MAX)
-		fprintf(stderr, "%zu more elections would fail\n", n - KEPT_SHOWN_MAX);
-	return n;
+	if (n_failed > KEPT_SHOWN_MAX)
+		fprintf(stderr, "%zu more elections would fail\n", n_failed - KEPT_SHOWN_MAX);
+	e->n_partitions = n;
+	return n_failed;
 }
 
 /* The exit code that the election would have. */
@@ -201,6 +215,18 @@ static int predict_code(const Weir__ElectLeaders *asked, size_t n_elected, size_
 	if (n_failed == 0)
 		return CLI_OK;
 	return n_elected > 0 || asked->n_partitions > n_failed ? CLI_PARTLY : CLI_FAILED;
+}
+
+static int predict_preferred(struct cli *cli, const struct view *v, const Weir__ElectLeaders *asked,
+			     Weir__ElectLeaders would)
+{
+	size_t n_failed = drop_unelectable(cli, v, &would);
+
+	if (would.n_partitions > 0 || !out_is_for_people(cli))
+		print_intent(cli, v, &would);
+	else if (n_failed == 0)
+		puts("no leader needs to move: every available preferred replica leads");
+	return predict_code(asked, would.n_partitions, n_failed);
 }
 
 /* --dry-run: the records that an unclean election would lose, or the leaders to be elected. */
@@ -228,12 +254,8 @@ static int tell_intent(struct cli *cli, const struct view *v, const Weir__ElectL
 			tell_leaders(v, asked);
 		return predict_code(asked, would.n_partitions - n_failed, n_failed);
 	}
-	n_failed = report_unelectable(cli, v, asked->n_partitions ? &only : NULL);
-	if (away(cli, v, asked->n_partitions ? &only : NULL, &would) > 0 || !out_is_for_people(cli))
-		print_intent(cli, v, &would);
-	else if (n_failed == 0)
-		puts("no leader needs to move: every available preferred replica leads");
-	return predict_code(asked, would.n_partitions, n_failed);
+	list_not_preferred(cli, v, asked->n_partitions ? &only : NULL, false, &would);
+	return predict_preferred(cli, v, asked, would);
 }
 
 /* `order` has the preferred replicas that are to lead. */
@@ -295,10 +317,9 @@ int cmd_leaders_balance(struct cli *cli)
 
 	if (code)
 		return code;
-	if (away(cli, &v, NULL, &elect) == 0 && out_is_for_people(cli))
-		puts("no leader needs to move: every available preferred replica leads");
-	else if (elect.n_partitions == 0 || cli_switch(cli, "dry-run"))
-		print_intent(cli, &v, &elect);
+	list_not_preferred(cli, &v, NULL, true, &elect);
+	if (elect.n_partitions == 0 || cli_switch(cli, "dry-run"))
+		code = predict_preferred(cli, &v, &elect, elect);
 	else
 		code = elect_these(cli, &v, &v, &elect);
 	view_fini(&v);
@@ -477,6 +498,18 @@ static int plan_first(struct cli *cli, const struct view *v, const char *name, i
 	return CLI_OK;
 }
 
+static int predict_plan(struct cli *cli, const struct view *v, const struct plan *plan, int32_t to)
+{
+	size_t n_failed = 0;
+
+	move_print_plan(cli, plan);
+	for (const struct plan_item *item = plan->v; item < plan->v + plan->n; item++)
+		(void)report_unelectable(cli, v, item->topic, item->partition, to, &n_failed);
+	if (n_failed == 0)
+		return CLI_OK;
+	return n_failed < (size_t)plan->n ? CLI_PARTLY : CLI_FAILED;
+}
+
 static int elect_to(struct cli *cli, const char *text)
 {
 	struct plan plan = { 0 };
@@ -493,7 +526,7 @@ static int elect_to(struct cli *cli, const char *text)
 	for (int i = 0; !code && i < cli->n_args; i++)
 		code = plan_first(cli, &v, cli->args[i], to, &plan);
 	if (!code && cli_switch(cli, "dry-run"))
-		move_print_plan(cli, &plan);
+		code = predict_plan(cli, &v, &plan, to);
 	else if (!code)
 		code = move_leaders(cli, &v, &plan);
 	view_fini(&v);
