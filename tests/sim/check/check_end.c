@@ -40,6 +40,12 @@ void check_end(struct cluster *c)
 		}
 }
 
+static void check_table_copy_at_end(const struct spot *s)
+{
+	if (s->p->replica.role != REPLICA_LEADER && !check_table_copy(s))
+		spot_broken(s, 65, "it cannot be compared with its leader");
+}
+
 static void check_replica_at_end(struct spot *s)
 {
 	const struct replica *r = &s->p->replica;
@@ -51,7 +57,7 @@ static void check_replica_at_end(struct spot *s)
 	if (!is_table(s->c, s->topic))
 		check_bytes(s);
 	else if (s->topic->is_unclean)
-		(void)check_table_copy(s);
+		check_table_copy_at_end(s);
 	else
 		check_table_whole(s);
 	check_index(s, true);
