@@ -427,9 +427,9 @@ static void raise_limit(struct restore_run *r, struct restore_target *t, struct 
 			const char *name, int64_t value)
 {
 	if (!str_null(find_changed_value(r, t, name))) {
-		restore_add_note(r, t,
-				 arena_printf(&r->cli->mem,
-					      "the new %s will delete restored records", name));
+		restore_add_note(
+			r, t,
+			arena_printf(&r->cli->mem, "the new %s may delete restored records", name));
 		return;
 	}
 	set_config(r, list, name, text_of_number(r, value));

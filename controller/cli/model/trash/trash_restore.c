@@ -354,8 +354,7 @@ static int drop_short_holders(const struct restore *r, int32_t partition)
 		if (!r->accepts_loss && longest.end >= longest.end_min)
 			return cli_fail(r->cli, CLI_UNSAFE,
 					"partition %d is damaged in the trash: it lacks records "
-					"from offset "
-					"%lld on; --accept-loss restores what is left",
+					"from offset %lld on; --accept-loss restores what is left",
 					partition, (long long)longest.damaged_from);
 		if (!r->accepts_loss || longest.end < 0)
 			return cli_fail(r->cli, CLI_UNSAFE,
@@ -424,11 +423,11 @@ static int check_remote_logs_kept(const struct restore *r)
 		const struct remote_log *is = remote_log_find(now.image, r->id, p);
 
 		if (was && was->n_segments > 0 && (!is || !is->is_open || is->start > was->start))
-			code = cli_fail(r->cli, CLI_PARTLY,
-					"%s is restored, but records of partition %d have "
-					"meanwhile expired "
-					"in the object store; see weir tier status",
-					r->name, p);
+			code = cli_fail(
+				r->cli, CLI_PARTLY,
+				"%s is restored, but records of partition %d have "
+				"meanwhile expired in the object store; see weir tier status",
+				r->name, p);
 	}
 	view_fini(&now);
 	return code;
@@ -459,9 +458,8 @@ static int check_plans(const struct restore *r, const struct trash_list *list)
 			return cli_fail(
 				r->cli, CLI_UNSAFE,
 				"partition %d: only broker %d has these records, and a later "
-				"leader may "
-				"have replaced those from offset %lld on; nothing was changed. "
-				"%s--accept-loss restores them",
+				"leader may have replaced those from offset %lld on; nothing was "
+				"changed. %s--accept-loss restores them",
 				p, r->plans[p].holders[0].broker,
 				(long long)r->plans[p].holders[0].doubtful_from,
 				list->n_silent > 0 ? "Start the brokers that are down; or " : "");
@@ -533,6 +531,19 @@ static void warn_of_omitted_records(const struct restore *r)
 				(long long)e->end - 1,
 				(long long)(e->start < r->plans[p].holders[0].start ? e->start
 										    : e->end - 1));
+	}
+}
+
+static void warn_of_doubtful_records(const struct restore *r)
+{
+	for (int32_t p = 0; p < r->n; p++) {
+		const struct trash_holder *h = &r->plans[p].holders[0];
+
+		if (r->plans[p].n_holders > 0 && h->doubtful_from >= 0)
+			fprintf(stderr,
+				"warning: %s-%d: a later leader may have replaced the records from "
+				"offset %lld on\n",
+				r->name, p, (long long)h->doubtful_from);
 	}
 }
 
@@ -649,6 +660,7 @@ int trash_restore_item(struct cli *cli, const struct view *v, const struct trash
 	    (code = create_topic(&r, true)) || (code = check_running_consumers(&r, v, list)))
 		return code;
 	warn_of_drained_brokers(&r, v->image);
+	warn_of_doubtful_records(&r);
 	if (cli_switch(cli, "dry-run")) {
 		print_result(&r, "would be restored");
 		warn_of_omitted_records(&r);
