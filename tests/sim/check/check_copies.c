@@ -110,6 +110,14 @@ static void compare_tables(const struct spot *s, const struct table *own,
 	}
 }
 
+static bool will_truncate(const struct partition *p, const struct partition *leader)
+{
+	int64_t last = p->replica.log_end - 1;
+
+	return last >= i64_max(p->replica.log_start, leader->replica.log_start) &&
+	       epoch_cache_at(&p->epochs, last) != epoch_cache_at(&leader->epochs, last);
+}
+
 static bool find_leader(const struct spot *s, struct spot *leader)
 {
 	const struct replica *r = &s->p->replica, *l;
@@ -122,8 +130,7 @@ static bool find_leader(const struct spot *s, struct spot *leader)
 	return l->role == REPLICA_LEADER && l->leader_epoch == r->leader_epoch &&
 	       (l->isr & replica_mask_of(l, &r->self, 1)) && r->log_end <= l->log_end &&
 	       r->log_end >= l->high_watermark && spot_is_registered(s) &&
-	       epoch_cache_at(&s->p->epochs, r->log_end - 1) ==
-		       epoch_cache_at(&leader->p->epochs, r->log_end - 1); /* or it will truncate */
+	       !will_truncate(s->p, leader->p);
 }
 
 /* The follower's log is completed with the records that it has yet to fetch. */
