@@ -577,8 +577,10 @@ static void load_reconcile(const struct open_job *j)
 	if (!is_current || saved->high_watermark > plog_end(p->log))
 		removed_to = i64_min(removed_to, plog_end(p->log));
 	p->reconcile.tombstones_removed_to = p->reconcile.expired_to = removed_to;
-	if (is_current) /* a power failure may bring back the log that was replaced */
-		p->reconcile.checked_loss_epoch = (int32_t)saved->checked_loss_epoch;
+	/* A power failure may bring back the log that was replaced.  A log that has restarted at 0
+	 * disowns its rows for a while, but another topic's would not match the loss epoch. */
+	if (is_current && j->found)
+		p->reconcile.passed_loss_epoch = (int32_t)j->found->passed_loss_epoch;
 }
 
 /* The high watermark of the checkpoint, clamped to what the log has; damage is

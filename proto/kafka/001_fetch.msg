@@ -40,7 +40,8 @@ request {
 			is_full bool 12+ tag 102
 			stream_token i64 12+ tag 104
 			is_probe bool 12+ tag 105
-			may_lack_keys bool 12+ tag 108
+			predates_loss bool 12+ tag 108
+			was_compacted bool 12+ tag 109
 		}
 	}
 	forgotten_topics_data [] forgotten_topic 7+ {

@@ -135,7 +135,8 @@ static void add_op(struct req *q, struct read_call *c, struct fetch_slot *s)
 				   .stream_token = s->ask.stream_token,
 				   .is_full = s->ask.is_full,
 				   .is_probe = s->ask.is_probe,
-				   .may_lack_keys = s->ask.may_lack_keys,
+				   .predates_loss = s->ask.predates_loss,
+				   .was_compacted = s->ask.was_compacted,
 				   .wants_news = s->member && w->plan.replica >= 0,
 				   .told_high_watermark =
 					   s->member ? s->member->sent_high_watermark : -1,

@@ -113,7 +113,8 @@ static struct fetch_ask ask_of(const struct req *q, const struct fetch_request_t
 		.stream_token = p->stream_token,
 		.is_full = p->is_full,
 		.is_probe = p->is_probe,
-		.may_lack_keys = p->may_lack_keys,
+		.predates_loss = p->predates_loss,
+		.was_compacted = p->was_compacted,
 	};
 }
 

@@ -136,13 +136,12 @@ int32_t divergence_epoch_to_offer(const struct divergence_facts *f, int64_t offs
 	return shared < latest ? shared : -1;
 }
 
-/* A follower that is behind may have copied a former leader's compacted segments.  A mirror fetches
- * its lost records again. */
-bool divergence_may_be_overcompacted(const struct divergence_facts *f, int32_t epoch)
+/* A mirror fetches its lost records again. */
+bool divergence_predates_loss(const struct divergence_facts *f)
 {
 	return f->replica->log_start < f->replica->log_end && f->metadata->loss_epoch > 0 &&
-	       epoch < f->metadata->loss_epoch && !f->metadata->mirroring.is_copy &&
-	       !is_eligible(f);
+	       epoch_cache_latest(f->epochs) < f->metadata->loss_epoch &&
+	       !f->metadata->mirroring.is_copy && !is_eligible(f);
 }
 
 /* A follower that began with an empty log took the leader's value then, and has missed nothing

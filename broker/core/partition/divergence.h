@@ -22,9 +22,8 @@ struct divergence_facts {
 int32_t divergence_find_doubtful_epoch(const struct image_partition *);
 /* Follower: the offset below which it counts its records as committed. */
 int64_t divergence_committed_end(const struct divergence_facts *);
-/* Follower of a compacted log, with its last epoch or that of the first record to truncate:
- * may compaction have removed records in favour of newer ones that were lost since? */
-bool divergence_may_be_overcompacted(const struct divergence_facts *, int32_t epoch);
+/* Follower: does it have records, and may not have followed a leader since an accepted loss? */
+bool divergence_predates_loss(const struct divergence_facts *);
 /* Follower: does its log end with records that a cut has given up? */
 bool divergence_has_lost_records(const struct divergence_facts *);
 /* Elected replica: the high watermark with which it starts to lead. */

@@ -35,8 +35,7 @@ struct fetch_ask {
 	int64_t fetch_offset, log_start;
 	int64_t producers_from; /* of a follower; -1: it knows all */
 	int64_t stream_token;   /* of a follower; 0: none */
-	bool is_probe;          /* read.h */
-	bool may_lack_keys;     /* read.h */
+	bool is_probe, predates_loss, was_compacted; /* read.h */
 	bool is_full;           /* the follower's disk is */
 };
 

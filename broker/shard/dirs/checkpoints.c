@@ -243,8 +243,8 @@ static void gather(struct partition *p, void *arg)
 		add(c, COMPACTED, topic, p->number, p->compacted_to);
 	if (p->reconcile.tombstones_removed_to > 0)
 		add(c, TOMBSTONES, topic, p->number, p->reconcile.tombstones_removed_to);
-	if (p->reconcile.checked_loss_epoch > 0)
-		add(c, LOSS_EPOCH, topic, p->number, p->reconcile.checked_loss_epoch);
+	if (p->reconcile.passed_loss_epoch > 0)
+		add(c, LOSS_EPOCH, topic, p->number, p->reconcile.passed_loss_epoch);
 }
 
 static void gather_unopened(struct dir_writer *c)
@@ -269,8 +269,8 @@ static void gather_unopened(struct dir_writer *c)
 			add(c, COMPACTED, topic, number, r->compacted_to);
 		if (r->tombstones_removed_to > 0)
 			add(c, TOMBSTONES, topic, number, r->tombstones_removed_to);
-		if (r->checked_loss_epoch > 0)
-			add(c, LOSS_EPOCH, topic, number, r->checked_loss_epoch);
+		if (r->passed_loss_epoch > 0)
+			add(c, LOSS_EPOCH, topic, number, r->passed_loss_epoch);
 	}
 }
 

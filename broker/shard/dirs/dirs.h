@@ -25,7 +25,7 @@ struct dirs_row {        /* a partition directory found at start */
 	bool is_checkpointed; /* a checkpoint of its log directory lists it */
 	/* 0: not in the checkpoint */
 	int64_t recovery_point, high_watermark, log_start, compacted_to, tombstones_removed_to;
-	int64_t checked_loss_epoch;
+	int64_t passed_loss_epoch;
 	_Atomic bool taken; /* its partition is open: the partition's own offsets count now */
 	_Atomic bool was_open; /* so who comes for it now comes after a drop, like any namesake */
 	bool is_claimed; /* a partition of this process has the path; under dirs_name_take */

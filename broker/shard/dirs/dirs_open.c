@@ -176,7 +176,7 @@ static enum err find_all(struct finding *f)
 		{ CHECKPOINT_LOG_START, offsetof(struct dirs_row, log_start) },
 		{ CHECKPOINT_COMPACTED, offsetof(struct dirs_row, compacted_to) },
 		{ CHECKPOINT_TOMBSTONES, offsetof(struct dirs_row, tombstones_removed_to) },
-		{ CHECKPOINT_LOSS_EPOCH, offsetof(struct dirs_row, checked_loss_epoch) },
+		{ CHECKPOINT_LOSS_EPOCH, offsetof(struct dirs_row, passed_loss_epoch) },
 	};
 	enum err e = logdir_scan(f->dirs->env, f->dirs->v[f->dir].path, found_one, f);
 

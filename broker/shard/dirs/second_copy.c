@@ -123,7 +123,7 @@ enum err second_copy_resolve(struct dirs *d, struct dirs_row *row, int dir, cons
 		other = &first;
 		row->dir = dir;
 		row->recovery_point = row->high_watermark = row->log_start = 0;
-		row->compacted_to = row->tombstones_removed_to = row->checked_loss_epoch = 0;
+		row->compacted_to = row->tombstones_removed_to = row->passed_loss_epoch = 0;
 		row->is_checkpointed = false;
 	}
 	/* Otherwise the replica may owe its place in the ISR or ELR to the other copy. */

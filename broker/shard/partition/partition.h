@@ -67,7 +67,7 @@ struct reconcile { /* owned by reconcile.c; zeroed at first */
 	int64_t tombstones_removed_to;
 	int64_t expired_to; /* a closer bound of those that this log lacks; it is not stored */
 	int32_t loss_epoch;          /* of the metadata that gave the replica its role */
-	int32_t checked_loss_epoch;  /* that loss cannot have left this log without keys */
+	int32_t passed_loss_epoch;   /* the log does not predate that loss; stored */
 	int32_t resigned_epoch;      /* we do not lead in it, whatever metadata says; 0: none */
 	int32_t unsupported_epoch;   /* in it, the controller was too old for a report; 0: none */
 	int32_t logged_epoch;        /* the refusal to truncate was logged in it */

@@ -100,6 +100,9 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 	if (reconcile_has_uncompared_tail(p, r->log_start_offset, r->is_ineligible) ||
 	    is_sent_back(p, r))
 		return restart_log(p, r->log_start_offset, behind_leader, NULL);
+	if (r->is_ineligible && reconcile_predates_loss(p) && r->log_start_offset < from)
+		return restart_log(p, r->log_start_offset, overcompacted, NULL);
+	reconcile_pass_loss(p);
 	p->reconcile.checkpointed_high_watermark = 0;
 	if (p->reconcile.has_lost_start && r->log_start_offset >= 0)
 		return regain_start(p, r->log_start_offset);
@@ -109,9 +112,6 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 			return fetch_anew(p, r);
 		p->reconcile.tombstones_removed_to = r->tombstones_removed_to;
 	}
-	if ((r->is_ineligible && reconcile_may_lack_keys(p)) ||
-	    reconcile_continues_compacted(p, r->records.at, r->records.n))
-		return restart_log(p, r->log_start_offset, overcompacted, NULL);
 	/* Without its records the response still tells the log start, which frees space.  A leader
 	 * that has not heard of the full disk yet is told at once. */
 	if (r->records.n > 0 && !space_admits_fetched(p, r->uses_reserve))
@@ -203,8 +203,8 @@ static void end_cut(struct discard_cut *c, enum err e)
 {
 	struct partition *p = c->change.p;
 
-	if (!e)
-		reconcile_note_cut(p);
+	if (!e && plog_start(p->log) == plog_end(p->log))
+		reconcile_pass_loss(p);
 	if (!e && c->batch.at)
 		counts_add(&p->shard->counts, p->counts, COUNT_COPIED_IN, c->batch.size);
 	follow_end_cut(p, judge_cut(p, c, e));
@@ -256,11 +256,8 @@ static void end_truncation(struct discard_cut *c, enum err e)
 static enum follow_verdict truncate_at(struct partition *p, int64_t to, int64_t leader_start,
 				       int64_t leader_high_watermark)
 {
-	struct follower_cut *f;
+	struct follower_cut *f = mem_alloc(sizeof(*f));
 
-	if (leader_start >= 0 && reconcile_truncates_compacted(p, to))
-		return restart_log(p, leader_start, overcompacted, NULL);
-	f = mem_alloc(sizeof(*f));
 	f->cut = (struct discard_cut){
 		.kind = CUT_END, .offset = to, .prepare = gather_evidence, .done = end_truncation
 	};

@@ -2,6 +2,7 @@
  * ListOffsets for a log that is out of its leader's range. */
 #include <stdatomic.h>
 
+#include "broker/log/holes.h"
 #include "broker/shard/dirs/dirs.h"
 #include "broker/shard/balance/copy_pacing.h"
 #include "broker/shard/partition/flushing.h"
@@ -206,8 +207,11 @@ static void fill_fetch(struct follow *f, struct fetch_request *in)
 		t->partitions[0].producers_from = producer_sync_from(p);
 		t->partitions[0].is_full = p->follow.told_full = is_full(p);
 		t->partitions[0].stream_token = p->follow.stream_token;
-		t->partitions[0].may_lack_keys = reconcile_may_lack_keys(p);
-		t->partitions[0].is_probe = p->follow.is_probing || reconcile_may_lack_keys(p);
+		t->partitions[0].is_probe = p->follow.is_probing;
+		if (reconcile_predates_loss(p)) {
+			t->partitions[0].is_probe = t->partitions[0].predates_loss = true;
+			t->partitions[0].was_compacted = plog_was_compacted(p->log);
+		}
 		p->follow.in_session = true;
 		p->follow.is_urgent = false;
 	}

@@ -208,37 +208,14 @@ bool reconcile_is_in_elr(const struct partition *p)
 	return image_ids_has(&gather_facts(p).metadata->elr, p->replica.self);
 }
 
-bool reconcile_truncates_compacted(const struct partition *p, int64_t offset)
+bool reconcile_predates_loss(const struct partition *p)
 {
-	struct divergence_facts f = gather_facts(p);
-
-	return plog_has_holes(p->log) && offset < p->replica.log_end &&
-	       divergence_evidence(&f, offset) == EVIDENCE_UNCLEAN_ELECTION &&
-	       divergence_may_be_overcompacted(&f, epoch_cache_at(&p->epochs, offset));
+	return p->reconcile.passed_loss_epoch != p->reconcile.loss_epoch;
 }
 
-static bool is_loss_checked(const struct partition *p)
+void reconcile_pass_loss(struct partition *p)
 {
-	return p->reconcile.checked_loss_epoch == p->reconcile.loss_epoch;
-}
-
-/* For the fetches that count: those of a log without gaps, and all that a leader of 0.3.0 gets.
- * The replica cannot have joined the ISR while it lacks records from before the loss. */
-bool reconcile_continues_compacted(struct partition *p, const uint8_t *records, int64_t n)
-{
-	struct batch first;
-
-	if (is_loss_checked(p) || n <= 0 || batch_view(&first, records, n) != BATCH_OK)
-		return false;
-	if (first.leader_epoch < p->reconcile.loss_epoch)
-		return true;
-	p->reconcile.checked_loss_epoch = p->reconcile.loss_epoch;
-	return false;
-}
-
-bool reconcile_may_lack_keys(const struct partition *p)
-{
-	return !is_loss_checked(p) && plog_was_compacted(p->log);
+	p->reconcile.passed_loss_epoch = p->reconcile.loss_epoch;
 }
 
 void reconcile_adopt_loss(struct partition *p)
@@ -246,15 +223,8 @@ void reconcile_adopt_loss(struct partition *p)
 	struct divergence_facts f = gather_facts(p);
 
 	p->reconcile.loss_epoch = f.metadata->loss_epoch;
-	if (!plog_has_holes(p->log) ||
-	    !divergence_may_be_overcompacted(&f, epoch_cache_latest(&p->epochs)))
-		p->reconcile.checked_loss_epoch = p->reconcile.loss_epoch;
-}
-
-void reconcile_note_cut(struct partition *p)
-{
-	if (plog_start(p->log) == plog_end(p->log))
-		p->reconcile.checked_loss_epoch = p->reconcile.loss_epoch;
+	if (!plog_has_holes(p->log) || !divergence_predates_loss(&f))
+		reconcile_pass_loss(p);
 }
 
 bool reconcile_missed_tombstones(const struct partition *p, int64_t leaders)

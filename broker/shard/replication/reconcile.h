@@ -18,17 +18,15 @@ void reconcile_report_refusal(struct partition *, int64_t offset, int64_t leader
 			      int64_t leader_high_watermark);
 /* Follower: must it fetch its log anew?  The argument is the leader's tombstones_removed_to. */
 bool reconcile_missed_tombstones(const struct partition *, int64_t leaders);
-/* The same, before it truncates at `offset`; and before it appends the leader's `records`. */
-bool reconcile_truncates_compacted(const struct partition *, int64_t offset);
-bool reconcile_continues_compacted(struct partition *, const uint8_t *records, int64_t n);
 /* The same.  is_ineligible: the leader says so of this replica, whose own metadata may be late. */
 bool reconcile_has_uncompared_tail(const struct partition *, int64_t leader_start,
 				   bool is_ineligible);
-/* May compaction have removed values from this log in favour of records that an accepted loss took?
- * The replica's fetches then do not count, and the leader sends it back to the log start. */
-bool reconcile_may_lack_keys(const struct partition *);
+/* Follower: is its log that of a compacted topic from before the last accepted loss?  Compaction
+ * may have removed values from it, or from the leader's, in favour of lost records.  Its fetches
+ * say so, and the leader either sends it back to the log start or takes them as usual. */
+bool reconcile_predates_loss(const struct partition *);
 void reconcile_adopt_loss(struct partition *); /* before the replica takes a role */
-void reconcile_note_cut(struct partition *);   /* an empty log lacks no keys */
+void reconcile_pass_loss(struct partition *);  /* its log is empty, or the leader accepts it */
 /* Leader: is the follower known to be in neither the ISR nor the ELR? */
 bool reconcile_is_ineligible(const struct partition *, int32_t follower);
 /* Leader, for a follower's fetch.  True: the follower must begin again at the log start. */

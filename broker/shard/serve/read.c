@@ -215,23 +215,36 @@ static void tell_divergence(const struct read_call *c, struct read_op *op, struc
 	op->error = KERR_LEADER_NOT_AVAILABLE;
 }
 
+static void tell_restart(const struct read_call *c, struct read_op *op, const struct partition *p)
+{
+	tell_offsets(c, op, p);
+	op->is_ineligible = op->has_more = true;
+}
+
 /* The fetch does not count, and gets its response at once.  Followers of 0.3.0 would not go back,
- * and send no probes.  A replica that may be elected must not empty its log: it retries until both
- * sides have the same metadata. */
+ * and send no probes. */
 static bool send_back_to_start(const struct read_call *c, struct read_op *op,
 			       const struct partition *p)
 {
-	if (c->replica < 0 || !op->is_probe)
-		return false;
-	if (!op->may_lack_keys &&
+	if (c->replica < 0 || !op->is_probe ||
 	    !reconcile_skips_records(p, c->replica, op->offset, op->last_fetched_epoch))
 		return false;
-	if (!reconcile_is_ineligible(p, c->replica)) {
+	tell_restart(c, op, p);
+	return true;
+}
+
+/* The same for a compacted log from before a loss.  The follower retries while it may be elected,
+ * and while this log may need a repair from it. */
+static bool replace_compacted_log(const struct read_call *c, struct read_op *op,
+				  struct partition *p)
+{
+	if (c->replica < 0 || !op->is_probe || !op->predates_loss ||
+	    !(op->was_compacted || plog_was_compacted(p->log)))
+		return false;
+	if (reconcile_is_ineligible(p, c->replica) && scrubbing_confirm_log(p))
+		tell_restart(c, op, p);
+	else
 		op->error = KERR_LEADER_NOT_AVAILABLE;
-		return true;
-	}
-	tell_offsets(c, op, p);
-	op->is_ineligible = op->has_more = true;
 	return true;
 }
 
@@ -389,7 +402,7 @@ static void read_one(struct read_call *c, struct read_op *op, bool min_one, int6
 	r = &p->replica;
 	if (c->replica >= 0)
 		stream_update_fetch(p, c, op);
-	if ((op->error = check_start(c, op, p)) != KERR_NONE)
+	if ((op->error = check_start(c, op, p)) != KERR_NONE || replace_compacted_log(c, op, p))
 		return;
 	if (op->last_fetched_epoch >= 0 && diverges(c, op, p)) {
 		tell_divergence(c, op, p);

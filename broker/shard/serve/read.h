@@ -23,6 +23,8 @@ enum read_wake {
 	READ_NEWS,  /* a follower shall hear of the high watermark */
 	READ_LOST,  /* leadership, epoch, stream, the partition itself */
 };
+#define REPAIR_REPLICA_ID (-2) /* reads like a consumer, and is charged to nobody */
+
 struct read_op {
 	struct read_op *next; /* of the call */
 	/* what is asked */
@@ -34,7 +36,8 @@ struct read_op {
 	int64_t stream_token;   /* stream.h */
 	bool is_full;           /* the follower's disk is (space.h) */
 	bool is_probe;          /* no records, but a response at once if there are any (follow.h) */
-	bool may_lack_keys;     /* a probe that must not count (reconcile_may_lack_keys) */
+	bool predates_loss;     /* of a probe: see reconcile_predates_loss */
+	bool was_compacted;     /* with predates_loss: records may be missing in that log */
 	bool wants_news; /* a follower with a session: it shall know high watermark and log start */
 	int64_t told_high_watermark, told_log_start; /* what it was told last; -1: nothing yet */
 	/* the answer */

@@ -1,12 +1,15 @@
 /* read_watch.c - delayed fetches: parks them on their partitions, and wakes them. */
 #include "broker/shard/partition/partition.h"
+#include "broker/shard/replication/reconcile.h"
 #include "broker/shard/serve/read.h"
 #include "broker/shard/base/shard.h"
 #include "common/base/mark.h"
 
+/* A follower that waits for the repair of its leader learns no high watermark, and a kill has
+ * lowered its own.  The repair compares the epoch of each batch. */
 int64_t read_bound(const struct read_call *c, const struct partition *p)
 {
-	if (c->replica >= 0)
+	if (c->replica >= 0 || (c->replica == REPAIR_REPLICA_ID && reconcile_predates_loss(p)))
 		return p->replica.log_end;
 	return c->committed_only ? partition_last_stable(p) : p->replica.high_watermark;
 }

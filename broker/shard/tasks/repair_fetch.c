@@ -3,6 +3,7 @@
 
 #include "broker/peer/peer_client.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/serve/read.h"
 #include "kafka/apis.h"
 #include "kafka/fetch.h"
 
@@ -124,7 +125,7 @@ void repair_fetch_send(struct repair_fetch *c, int64_t offset)
 	schema_init(&fetch_request_schema, &in);
 	schema_init(&fetch_request_topic_schema, &t);
 	schema_init(&fetch_request_partition_schema, &one);
-	in.replica_id = -2; /* reads like a consumer, and is charged to nobody */
+	in.replica_id = REPAIR_REPLICA_ID;
 	in.min_bytes = 1;
 	in.max_bytes = PIECE_BYTES;
 	in.rack_id = STR("");

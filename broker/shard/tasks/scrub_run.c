@@ -136,13 +136,18 @@ static bool is_urgent(const struct scrub_run *r)
 	return r->is_urgent || scrubbing_mends(r->p);
 }
 
+static bool is_hasty(const struct partition *p)
+{
+	return p->scrubbed.haste != SCRUB_CALM;
+}
+
 /* Consumers and other repairs wait for a repair, so it is as fast as a compaction. */
 static int64_t get_rate(const struct scrub_run *r)
 {
 	const struct shard *s = r->p->shard;
 	int64_t rate = i64_max(s->dynamic.scrub_rate, 1); /* it may have been switched off */
 
-	if (!is_urgent(r))
+	if (!is_urgent(r) && !is_hasty(r->p))
 		return rate;
 	return i64_max(i64_min(rate, THROTTLE_NONE / URGENT_FACTOR) * URGENT_FACTOR,
 		       compacting_get_rate(s));
@@ -153,7 +158,8 @@ static bool is_overtaken(const struct scrub_run *r)
 	const struct partition *next =
 		LIST_FIRST(&scrubbing_get_queue(r->p)->due, struct partition, scrubbed.node);
 
-	return next && next->scrubbed.is_urgent && !is_urgent(r);
+	return next && !is_urgent(r) &&
+	       (next->scrubbed.is_urgent || (is_hasty(next) && !is_hasty(r->p)));
 }
 
 /* The log may be gone, failed, or on its way to another directory. */

@@ -145,6 +145,10 @@ static void start_run(struct partition *p)
 
 	if (s->is_urgent && s->is_rolling)
 		return;
+	if (!s->is_urgent && s->haste == SCRUB_HASTE_DUE) {
+		s->haste = SCRUB_HASTE;
+		s->next = 0;
+	}
 	if (scrub_run_start(p))
 		s->is_urgent = false;
 	else if (s->is_urgent)
@@ -189,6 +193,7 @@ void scrubbing_over(struct partition *p, int64_t again_ms)
 
 	if (again_ms == 0) {
 		s->next = 0;
+		s->haste = s->haste == SCRUB_HASTE ? SCRUB_CALM : s->haste;
 		again_ms = p->shard->dynamic.scrub_interval_ms;
 	}
 	s->due_ms = env_mono_ms(p->shard->env) + again_ms + 1;
@@ -258,6 +263,38 @@ bool scrubbing_suspect(struct partition *p, int64_t offset)
 		look_at_once(p, base);
 	scrubbing_begin(p->shard);
 	return true;
+}
+
+/* Only urgent checks stay ahead of it. */
+static void queue_pass(struct partition *p)
+{
+	struct list *due = &scrubbing_get_queue(p)->due, *before = due;
+
+	list_remove(&p->scrubbed.node);
+	while (before->next != due && CONTAINER_OF(before->next, struct scrubbed, node)->is_urgent)
+		before = before->next;
+	list_push_front(before, &p->scrubbed.node);
+	scrubbing_begin(p->shard);
+}
+
+/* The scrubber leaves a log alone while it moves, which may take hours. */
+bool scrubbing_confirm_log(struct partition *p)
+{
+	struct scrubbed *s = &p->scrubbed;
+	bool is_busy = scrubbing_get_queue(p)->at == p || s->is_urgent || s->is_rolling;
+
+	if (!is_on(p->shard))
+		return true;
+	if (s->hastened_epoch != p->reconcile.loss_epoch) {
+		s->hastened_epoch = p->reconcile.loss_epoch;
+		s->haste = SCRUB_HASTE_DUE;
+	}
+	if (s->haste != SCRUB_CALM && !p->move) {
+		if (!is_busy)
+			queue_pass(p);
+		return false;
+	}
+	return (p->move || (!s->is_urgent && !s->is_rolling)) && (!s->note || s->note->n == 0);
 }
 
 /* Like the scrubber, it compares only committed batches with the recorded epochs. */

@@ -31,11 +31,14 @@ struct scrub_note { /* NULL: nothing was ever wrong */
 	bool is_mending;
 	int64_t retry_ms; /* doubles with each repair that fails; 0: none has */
 };
+enum scrub_haste { SCRUB_CALM, SCRUB_HASTE_DUE, SCRUB_HASTE }; /* for scrubbing_confirm_log */
 struct scrubbed { /* of a partition */
 	struct list node;        /* on a queue's list of those that are due */
 	int64_t due_ms;          /* monotonic; 0: to be chosen */
 	int64_t next;            /* offset to go on from */
 	int64_t suspect;         /* is_urgent: a look at this one's segment comes first */
+	enum scrub_haste haste;
+	int32_t hastened_epoch; /* the loss epoch of the last such pass */
 	bool is_urgent;
 	uint8_t trust_period; /* in which its log last forgot what was verified */
 	bool is_rolling; /* its active segment is damaged */
@@ -60,6 +63,9 @@ void scrubbing_care(struct partition *); /* every second */
 void scrubbing_begin(struct shard *);    /* with the next that is due, unless one is under way */
 /* A read at the offset has met damage: requests its repair.  False: there will be none. */
 must_check bool scrubbing_suspect(struct partition *, int64_t offset);
+/* Before a follower gives up its log for a copy of this one.  False until the whole log has been
+ * read, once after each accepted loss and as fast as a repair, and while it has damage. */
+bool scrubbing_confirm_log(struct partition *);
 /* plog_read_verified, or plog_read_with while scrubbing is off. */
 must_check enum err scrubbing_read(const struct partition *, int64_t offset, int64_t bound,
 				   int64_t max_bytes, unsigned flags, struct plog_read *);

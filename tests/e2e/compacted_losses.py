@@ -1,0 +1,222 @@
+#!/usr/bin/python3
+"""compacted_losses.py - after an unclean election, all replicas of a compacted topic get the leader's table."""
+import json
+import os
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+from abort_checksums import flip
+from lib.clients import producer, read_all, send_ok, values
+from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from moved_replicas import elect_broker_2, restore_truncated
+from restored_broker import CHECKPOINT_OFTEN, data_dir, stop
+from share_leader import elect_unclean
+
+
+def read_table(c):
+    return {m.key(): m.value() for m in read_all(c, "t")}
+
+
+def hand_leadership_to(c, broker, isr):
+    c.wait_isr("t", isr)
+    c.weir("leaders", "elect", "t-0", "--to", str(broker))
+
+
+@test
+def values_that_compaction_removed_for_lost_ones_are_fetched_again():
+    with Cluster(2) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact")
+        p = producer(c)
+        send_ok(p, "t", b"shared", key=b"a")
+        send_ok(p, "t", b"last", key=b"b")
+        c.kill(2)
+        c.wait_isr("t", [1])
+        send_ok(p, "t", b"lost", key=b"a")
+        c.weir("topics", "compact", "t", check=False)    # broker 2 is down
+        expect_eq(values(c, "t"), [b"last", b"lost"], "the compacted log")
+        c.kill(1)
+        elect_broker_2(c)
+        c.restart(1)
+        hand_leadership_to(c, 1, [1, 2])
+        expect_eq(read_table(c), {b"a": b"shared", b"b": b"last", b"c": b"other"}, "the table on the former leader")
+        expect_eq(dict(restore_truncated(c, 1)), {b"a": b"lost", b"b": b"last"}, "the table in the trash")
+
+
+@test
+def a_half_copied_compacted_log_is_fetched_again_after_a_loss():
+    """Broker 3 ends below the new leader, so it truncates nothing."""
+    with Cluster() as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact")
+        p = producer(c)
+        for key in range(60):
+            send_ok(p, "t", os.urandom(50000), key=b"%d" % key)
+            if key == 0:
+                send_ok(p, "t", b"old", key=b"a")
+        table = read_table(c)
+        c.kill(2)
+        c.wait_isr("t", [1])
+        send_ok(p, "t", b"lost", key=b"a")
+        c.weir("topics", "compact", "t", check=False)
+        plan = Path(c.dir, "plan.json")
+        plan.write_text(json.dumps({"partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2, 3]}]}))
+        c.weir("replicas", "reassign", "--plan", str(plan), "--throttle", "100kB/s", "--no-wait")
+        wait_for(lambda: os.path.isdir(f"{c.nodes[3]['dir']}/data/t-0") and len(c.log_bytes(3, "t")) > 100000, 30, "a part of the copy")
+        c.kill(1)
+        elect_broker_2(c)
+        c.weir("configs", "set", "topics/t", "follower.replication.throttled.replicas=", "leader.replication.throttled.replicas=")
+        c.restart(1)
+        hand_leadership_to(c, 3, [1, 2, 3])
+        expect(read_table(c) == {**table, b"c": b"other"}, f"missing keys: {set(table) - set(read_table(c))}")
+
+
+@test
+def a_copied_log_with_a_compacted_batch_is_fetched_again_after_a_loss():
+    with Cluster() as c:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=1, cleanup_policy="compact")
+        c.kill(3)
+        c.wait_isr("t", [1, 2])
+        p = producer(c, linger_ms=300)
+        p.produce("t", b"shared", b"a", 0)
+        send_ok(p, "t", b"last", key=b"b")
+        c.kill(2)
+        c.wait_isr("t", [1])
+        send_ok(p, "t", b"lost", key=b"a")
+        c.weir("topics", "compact", "t", check=False)
+        c.restart(3)
+        c.wait_isr("t", [1, 3])
+        c.kill(3)
+        c.wait_isr("t", [1])
+        c.kill(1)
+        elect_broker_2(c)
+        c.restart(3)
+        hand_leadership_to(c, 3, [2, 3])
+        expect_eq(read_table(c), {b"a": b"shared", b"b": b"last", b"c": b"other"}, "the table")
+
+
+def drop_last_batch(c, broker):
+    """As if the broker had been killed before it fetched that batch."""
+    segment = max(path for path in Path(c.log_dir(broker, "t")).glob("*.log") if path.stat().st_size)
+    data, last, end = segment.read_bytes(), 0, 0
+    while end < len(data):
+        last, end = end, end + 12 + int.from_bytes(data[end + 8:end + 12], "big")
+    os.truncate(segment, last)
+
+
+def count_refetches(c, broker):
+    return c.log_text(broker).count("compacted before a loss")
+
+
+@test
+def a_compacted_copy_that_ends_at_the_loss_is_fetched_again_once():
+    """Broker 3 neither truncates nor lacks an offset, and no record follows the election."""
+    for linger_ms in (0, 300):    # compaction removes a batch, or a record of one
+        with Cluster(conf={"replica.high.watermark.checkpoint.interval.ms": 3600000}) as c:
+            c.create("t", [[1, 2, 3]], min_insync_replicas=1, cleanup_policy="compact")
+            c.kill(3)
+            c.wait_isr("t", [1, 2])
+            p = producer(c, linger_ms=linger_ms)
+            p.produce("t", b"shared", b"a", 0)
+            if not linger_ms:
+                p.flush()
+            send_ok(p, "t", b"last", key=b"b")
+            c.weir("topics", "compact", "t", check=False)
+            c.kill(2)
+            c.wait_isr("t", [1])
+            send_ok(p, "t", b"lost", key=b"a")
+            c.weir("topics", "compact", "t", check=False)
+            c.restart(3)
+            c.wait_isr("t", [1, 3])
+            c.kill(3)
+            c.wait_isr("t", [1])
+            drop_last_batch(c, 3)
+            c.kill(1)
+            c.restart(2)
+            wait_for(lambda c=c: elect_unclean(c) == 2, 30, "the unclean election")
+            c.restart(3)
+            hand_leadership_to(c, 3, [2, 3])
+            expect_eq(read_table(c), {b"a": b"shared", b"b": b"last"}, f"the table (linger {linger_ms})")
+            c.weir("topics", "compact", "t", check=False)
+            for broker in (3, 2, 3):
+                stop(c, broker)
+                c.wait_isr("t", [5 - broker])
+                c.restart(broker)
+                c.wait_isr("t", [2, 3])
+            expect_eq([count_refetches(c, broker) for broker in (2, 3)], [0, 1], "the refetches of brokers 2 and 3")
+
+
+@test
+def a_log_that_was_never_compacted_and_ends_at_the_loss_is_kept():
+    with Cluster() as c:
+        c.create("t", [[1, 2, 3]], min_insync_replicas=1, cleanup_policy="compact")
+        p = producer(c)
+        send_ok(p, "t", b"shared", key=b"a")
+        for broker, isr in ((3, [1, 2]), (2, [1])):
+            c.kill(broker)
+            c.wait_isr("t", isr)
+        send_ok(p, "t", b"lost", key=b"a")
+        c.kill(1)
+        elect_broker_2(c)
+        c.restart(3)
+        hand_leadership_to(c, 3, [2, 3])
+        expect_eq(read_table(c), {b"a": b"shared", b"c": b"other"}, "the table")
+        expect_eq(count_refetches(c, 3), 0, "the refetches of broker 3")
+
+
+@test
+def a_kill_does_not_make_a_new_copy_begin_again():
+    with Cluster(2, CHECKPOINT_OFTEN) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact")
+        p = producer(c)
+        send_ok(p, "t", b"shared", key=b"a")
+        c.weir("topics", "compact", "t")
+        c.kill(2)
+        c.wait_isr("t", [1])
+        send_ok(p, "t", b"lost", key=b"a")
+        c.weir("topics", "compact", "t", check=False)
+        c.kill(1)
+        c.restart(2)
+        wait_for(lambda: elect_unclean(c) == 2, 30, "the unclean election")
+        checkpoint = Path(data_dir(c, 1), ".weir_loss-epoch-checkpoint")
+        for _ in range(3):
+            c.restart(1)
+            c.wait_isr("t", [1, 2])
+            wait_for(lambda: checkpoint.exists() and "t 0 " in checkpoint.read_text(), 30, "the checkpoint")
+            if c.partition("t")["leader"] == 1:
+                c.weir("leaders", "elect", "t-0", "--to", "2")
+            c.kill(1)
+            c.wait_isr("t", [2])
+        expect_eq(count_refetches(c, 1), 1, "the refetches of broker 1")
+
+
+@test
+def followers_repair_the_elected_log_before_they_replace_their_own():
+    """The damage is in a closed segment, or in the active one, which a killed follower has not flushed."""
+    for is_closed in (True, False):
+        with Cluster(2) as c:
+            c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact")
+            p = producer(c)
+            send_ok(p, "t", b"first", key=b"a")
+            c.weir("topics", "compact", "t")
+            for key in range(8):
+                send_ok(p, "t", os.urandom(5000), key=b"%d" % key)
+            if is_closed:
+                c.weir("topics", "compact", "t")
+            table = read_table(c)
+            stop(c, 2)
+            c.wait_isr("t", [1])
+            send_ok(p, "t", b"lost", key=b"z")
+            c.kill(1)
+            segment = max(Path(c.log_dir(2, "t")).glob("*.log"), key=lambda path: path.stat().st_size)
+            flip(segment, 12000, 1)
+            c.restart(2)
+            wait_for(lambda c=c: elect_unclean(c) == 2, 30, "the unclean election")
+            c.restart(1)
+            c.wait_isr("t", [1, 2])
+            for broker in (2, 1):
+                c.weir("leaders", "elect", "t-0", "--to", str(broker))
+                expect_eq(read_table(c), table, f"the table of broker {broker} (closed: {is_closed})")
+
+
+if __name__ == "__main__":
+    main()
