@@ -53,6 +53,14 @@ static bool copy_marker(struct completion *c, const struct log_walk *w)
 	return !c->err;
 }
 
+/* After an accepted loss the replica may have other records below the staged log's end, and its
+ * markers are then those of other transactions. */
+static bool is_same_history(const struct completion *c, const struct batch *b)
+{
+	return batch_last_offset(b) == c->next - 1 ? b->leader_epoch == c->leader_epoch
+						   : b->leader_epoch <= c->leader_epoch;
+}
+
 /* False: the search ends.  Behind a gap, a producer's next marker may be a later transaction's. */
 static bool search_segment(struct completion *c, const char *dir, const struct found *segment)
 {
@@ -66,8 +74,10 @@ static bool search_segment(struct completion *c, const char *dir, const struct f
 		return false;
 	log_walk_init(&w, file, 0, segment->bytes, segment->base);
 	while (goes_on && log_walk_next(&w) == LOG_WALK_BATCH) {
-		if (batch_last_offset(&w.batch) < c->next)
+		if (batch_last_offset(&w.batch) < c->next) {
+			goes_on = is_same_history(c, &w.batch);
 			continue;
+		}
 		goes_on = w.batch.base_offset == c->next;
 		c->next = batch_last_offset(&w.batch) + 1;
 		if (goes_on && w.batch.attributes & BATCH_CONTROL &&
@@ -91,7 +101,8 @@ static void search_replica(struct completion *c, const char *root, const Weir__T
 	if (partition_meta_read(c->env, dir, &id) || !uuid_is(&staged->topic_id, id) ||
 	    plog_names_read(c->env, dir, &names))
 		return;
-	first = plog_names_last(&names, ".log", c->next);
+	first = plog_names_last(&names, ".log", c->next - 1);
+	first = first ? first : plog_names_last(&names, ".log", c->next);
 	for (const struct found *f = first; f && f < names.v + names.n; f++)
 		if (found_is(f, ".log") && !search_segment(c, dir, f))
 			break;

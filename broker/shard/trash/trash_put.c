@@ -166,6 +166,8 @@ static Weir__TrashEntry describe_replica(const struct partition *p, Weir__TrashR
 	e.reason = reason;
 	e.topic_id = uuid_bytes(&p->topic_id);
 	e.epoch = i32_max(0, i32_max(p->replica.leader_epoch, p->replica.partition_epoch));
+	e.has_leader_epoch = p->replica.leader_epoch >= 0;
+	e.leader_epoch = p->replica.leader_epoch;
 	e.has_compacted = true;
 	e.compacted = p->conf.is_compacted;
 	e.has_copied_end = p->mirroring.was_copy;

@@ -276,6 +276,15 @@ static const struct image_partition *find_partition(const struct image *im,
 	return t ? image_partition(t, e->partition) : NULL;
 }
 
+/* Cuts with a higher epoch came after the entry's records.  The epochs in a mirror's copy are its
+ * source's, and an entry of 0.3.0 has only an upper bound. */
+static int32_t find_valid_epoch(const Weir__TrashEntry *e)
+{
+	if (e->has_log_epoch && e->log_epoch >= 0 && e->end > e->copied_end)
+		return e->log_epoch;
+	return e->has_leader_epoch ? e->leader_epoch : e->epoch;
+}
+
 /* A replica that was behind its leader's log start could not compare its uncommitted tail.  And an
  * unclean election may have given up records that were already trimmed. */
 static int64_t find_valid_end(const struct image *im, const Weir__TrashEntry *e)
@@ -289,9 +298,8 @@ static int64_t find_valid_end(const struct image *im, const Weir__TrashEntry *e)
 		return end;
 	if (e->reason == WEIR__TRASH_REASON__TRASH_LEADER_LOG_START)
 		end = i64_min(end, e->high_watermark);
-	/* The epochs of a mirror's copy are its source's. */
-	if ((p || deleted) && e->has_log_epoch && e->log_epoch >= 0 && e->end > e->copied_end)
-		end = log_cuts_lower(p ? &p->cuts : &deleted->cuts, e->log_epoch, end);
+	if (p || deleted)
+		end = log_cuts_lower(p ? &p->cuts : &deleted->cuts, find_valid_epoch(e), end);
 	return i64_max(end, e->start);
 }
 
