@@ -397,7 +397,16 @@ def a_restore_leaves_alone_what_others_change_meanwhile():
         expect_eq(send_ok(producer(c), "copy", "next"), 1, "the next offset")
         with Stepped(c, "WeirAppend", 2, "restore", d, "t", "--as", "short") as run:
             c.weir("configs", "set", "topics/short", "retention.bytes=1", "--yes")
-            expect(b"the new retention.bytes will delete" in run.finish(), "no warning of the operator's limit")
+            expect(b"the new retention.bytes may delete" in run.finish(), "no warning of the operator's limit")
+        write(c, "t", ["b" * 900000] * 3)
+        backup(c, "create", d)
+        with Stepped(c, "WeirAppend", 4, "restore", d, "t", "--as", "trimmed") as run:
+            expect_eq(c.weir("topics", "trim", "trimmed", "--before", "1", "--yes", check=False).returncode, 6, "exit code of a trim")
+            asked = [{"name": "trimmed", "partitions": [{"partition_index": 0, "offset": 1}]}]
+            wait_for(lambda: call(c, "DeleteRecords", 2, topics=asked, timeout_ms=5000)["topics"][0]["partitions"][0]["low_watermark"] == 1, 30, "the trim")
+            expect(b"trimmed-0 was trimmed" in run.finish(6), "the running restore misses the trim")
+        done = c.weir("backup", "restore", d, "t", "--as", "trimmed", check=False)
+        expect(done.returncode == 6 and "trimmed-0 was trimmed" in done.stderr, f"the repeated restore: {done.stderr}")
         with Stepped(c, "WeirAppend", 2, "restore", d, "t", "--as", "replaced") as run:
             c.weir("topics", "delete", "replaced", "--yes")
             c.create("replaced", rf=1, retention_ms=-1)

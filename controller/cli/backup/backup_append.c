@@ -320,13 +320,63 @@ static int handle_trim(void *arg, const void *response)
 	return code;
 }
 
+static int build_start_query(void *arg, struct backup_task **v, int n, struct kafka_call *call)
+{
+	struct arena *mem = &((struct backup_cluster *)arg)->cli->mem;
+
+	*call = requests_build_list_offsets(mem, backup_make_queries(mem, v, n, LIST_EARLIEST), n,
+					    UP_TO_HIGH_WATERMARK, NULL);
+	return CLI_OK;
+}
+
+static int handle_starts(void *arg, const void *response)
+{
+	const struct list_offsets_response *out = response;
+	struct backup_cluster *c = arg;
+	int code = CLI_OK;
+
+	for (int32_t i = 0; i < out->n_topics; i++)
+		for (int32_t k = 0; !code && k < out->topics[i].n_partitions; k++) {
+			const struct list_offsets_response_partition *r =
+				&out->topics[i].partitions[k];
+			struct backup_task *t =
+				backup_task_of(c, out->topics[i].name, r->partition_index);
+
+			if (t && r->error_code) {
+				code = backup_task_failed(c, t, r->error_code, STR(""));
+			} else if (t && r->offset > saved_of(append_task_of(t))->start_offset) {
+				code = cli_fail(c->cli, CLI_UNSAFE,
+						"%s-%d was trimmed before offset %lld during the "
+						"restore; delete the topic and restore again",
+						t->topic, t->number, (long long)r->offset);
+			} else if (t) {
+				t->is_pending = false;
+				c->has_progress = true;
+			}
+		}
+	return code;
+}
+
+/* Brokers cannot tell another client's trim from the restore's own. */
+static int check_starts(struct backup_cluster *c)
+{
+	static const struct backup_step step = { "check log starts", build_start_query,
+						 handle_starts };
+
+	for (int i = 0; i < c->n_tasks; i++)
+		c->tasks[i]->is_pending = !c->tasks[i]->is_deleted;
+	return backup_cluster_run(c, &step, c);
+}
+
 int backup_append_all(struct backup_cluster *c, const struct backup_dir *dir)
 {
 	static const struct backup_step append = { "append records", build_append, handle_append };
 	static const struct backup_step trim = { "set log starts", build_trim, handle_trim };
 	struct appending a = { .cluster = c, .dir = dir };
-	int code;
+	int code = check_starts(c);
 
+	if (code)
+		return code;
 	backup_buffer_init(&a.buffer);
 	backup_progress_begin(&a.progress, c->cli, "restored");
 	for (int i = 0; i < c->n_tasks; i++) {
@@ -340,6 +390,7 @@ int backup_append_all(struct backup_cluster *c, const struct backup_dir *dir)
 	for (int i = 0; i < c->n_tasks; i++)
 		c->tasks[i]->is_pending = saved_of(append_task_of(c->tasks[i]))->start_offset > 0;
 	code = code ? code : backup_cluster_run(c, &trim, c);
+	code = code ? code : check_starts(c);
 	for (int i = 0; !code && i < c->n_tasks; i++)
 		if (c->tasks[i]->is_deleted)
 			code = cli_fail(c->cli, CLI_FAILED,

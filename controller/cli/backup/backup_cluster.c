@@ -231,3 +231,15 @@ int backup_cluster_run(struct backup_cluster *c, const struct backup_step *step,
 	c->stalled_ms = 0;
 	return code;
 }
+
+/* With topic ids, so that a recreated topic is never read by mistake. */
+struct partition_query *backup_make_queries(struct arena *mem, struct backup_task **v, int n,
+					    int64_t position)
+{
+	struct partition_query *queries = arena_must(mem, sizeof(*queries) * (size_t)n);
+
+	for (int i = 0; i < n; i++)
+		queries[i] = (struct partition_query){ str_of(v[i]->topic), v[i]->number, position,
+						       v[i]->leader_epoch, v[i]->topic_id };
+	return queries;
+}

@@ -58,6 +58,9 @@ must_check int backup_task_failed(struct backup_cluster *, const struct backup_t
 must_check bool backup_exchange(struct backup_cluster *, int32_t broker, struct kafka_call);
 /* The same check for a part that the caller has sent. */
 must_check bool backup_check_part(struct backup_cluster *, const struct cluster_part *);
+/* For ListOffsets or Fetch, with the same position in each partition. */
+struct partition_query *backup_make_queries(struct arena *, struct backup_task **, int n,
+					    int64_t position);
 /* After a failed attempt: waits and reloads the view, or gives up with c->problem. */
 must_check int backup_cluster_retry(struct backup_cluster *, const char *what);
 void backup_note_problem(struct backup_cluster *, const char *fmt, ...) printf_like(2, 3);

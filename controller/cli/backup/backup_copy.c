@@ -95,24 +95,12 @@ struct range_request {
 	int64_t time;
 };
 
-/* With topic ids, so that a recreated topic is never read by mistake. */
-static struct partition_query *make_queries(struct arena *mem, struct backup_task **v, int n,
-					    int64_t position)
-{
-	struct partition_query *queries = arena_must(mem, sizeof(*queries) * (size_t)n);
-
-	for (int i = 0; i < n; i++)
-		queries[i] = (struct partition_query){ str_of(v[i]->topic), v[i]->number, position,
-						       v[i]->leader_epoch, v[i]->topic_id };
-	return queries;
-}
-
 static int build_list_offsets(void *arg, struct backup_task **v, int n, struct kafka_call *call)
 {
 	const struct range_request *r = arg;
 	struct arena *mem = &r->copy->cluster->cli->mem;
 
-	*call = requests_build_list_offsets(mem, make_queries(mem, v, n, r->time), n,
+	*call = requests_build_list_offsets(mem, backup_make_queries(mem, v, n, r->time), n,
 					    UP_TO_HIGH_WATERMARK, NULL);
 	return CLI_OK;
 }
@@ -192,7 +180,7 @@ static int build_fetch(void *arg, struct backup_task **v, int n, struct kafka_ca
 	struct arena *mem = &c->cluster->cli->mem;
 	struct fetch_limits limits = { .partition_bytes = PARTITION_BYTES,
 				       .total_bytes = FETCH_BYTES };
-	struct partition_query *queries = make_queries(mem, v, n, 0);
+	struct partition_query *queries = backup_make_queries(mem, v, n, 0);
 
 	for (int i = 0; i < n; i++) {
 		const struct copy_task *t = copy_task_of(v[i]);

@@ -6,6 +6,7 @@
 #include "common/meta/mirrors.h"
 #include "common/meta/remote_log.h"
 #include "common/meta/topic_names.h"
+#include "common/meta/restoring.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/commands.h"
@@ -311,6 +312,11 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 		mirror_explain_read_only(t->topic, why, sizeof(why));
 		return cli_fail(cli, CLI_FAILED, "%s", why);
 	}
+	if (restore_is_running(image_topic_config(t->topic, STR(RESTORE_CONFIG))))
+		return cli_fail(
+			cli, CLI_UNSAFE,
+			"%s is being restored: finish the restore first, or delete the topic",
+			name);
 	for (int32_t p = 0; p < t->topic->n_partitions; p++)
 		if (t->partition < 0 || t->partition == p)
 			cuts[n++] = (struct cut){ .partition = p };
