@@ -43,7 +43,9 @@ const char *mirror_coverage_explain(enum mirror_coverage coverage)
 		return "the mirror has not created its copy: see weir mirror describe, and check "
 		       "the ACLs of the mirror's user";
 	case COVERAGE_NAME_TAKEN:
-		return "a topic of this name exists here: delete it, or add it to --exclude-topics";
+		return "a topic of this name exists here: add it to --exclude-topics, or delete it "
+		       "if "
+		       "nothing uses it";
 	case COVERAGE_ENDED: return "the mirror has ended";
 	}
 	return NULL;

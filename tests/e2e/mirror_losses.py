@@ -3,9 +3,12 @@
 import shutil
 
 from lib import mirror
+from lib.clients import producer, send_ok
 from lib.cluster import Cluster, Skipped, expect, expect_eq, main, test, wait_for
 from lib.mirror_groups import commit, let_rounds_pass, read_expiry, read_overrides, wait_note, wait_offset, write
 from lib.old_source import OldSource
+from share_leader import elect_unclean
+from trash import read_committed
 
 
 def trim(c, topic):
@@ -95,8 +98,58 @@ def every_gap_is_reported_also_with_follow_deletions():
         copy.restart(1)
         for topic in topics:
             mirror.wait_partition_state(copy, topic, "gap")
+        mirror.run(copy, "failover", mirror.NAME, "--dry-run", says=[f"warning: {topic}-0 is stopped" for topic in topics])
         copy.weir("mirror", "resume", mirror.NAME, "--yes")
         mirror.wait_caught_up(copy, source, *topics)
+
+
+@test
+def a_switch_warns_of_the_configs_of_an_unfinished_restore():
+    with mirror.pair() as (source, copy):
+        source.create("t", rf=1, max_message_bytes=0)
+        mirror.create(copy, source)
+        mirror.wait_caught_up(copy, source, "t")
+        mirror.run(copy, "failover", mirror.NAME, "--yes", says=["t has max.message.bytes=0"])
+
+
+@test
+def trimmed_records_take_no_marker_from_the_records_that_replaced_them():
+    def transact(value, end):
+        p.begin_transaction()
+        send_ok(p, "t", value)
+        end(30)
+
+    conf = {"transaction.state.log.replication.factor": 3, "transaction.state.log.min.isr": 1}
+    with mirror.pair(source_brokers=3, source_conf=conf) as (source, copy):
+        source.create("t", [[1, 2]], min_insync_replicas=1)
+        send_ok(producer(source), "t", b"shared")
+        p = producer(source, transactional_id="x")
+        p.init_transactions(30)
+        mirror.create(copy, source, "--follow-deletions", topics="t")
+        source.kill(2)
+        source.wait_isr("t", [1])
+        transact(b"aborted", p.abort_transaction)
+        wait_for(lambda: mirror.read_offsets(copy, "t") == [3], 60, "the copy of the marker")
+        source.weir("topics", "trim", "t", "--before", "2", "--yes", check=False)
+        wait_for(lambda: mirror.read_offsets(copy, "t", -2) == [2], 60, "the trim of the copy")
+        source.kill(1)
+        source.restart(2)
+        wait_for(lambda: elect_unclean(source) == 2, 30, "the unclean election")
+        source.restart(1)
+        transact(b"committed", p.commit_transaction)
+        send_ok(producer(source), "t", b"last")
+        source.wait_isr("t", [1, 2])
+        mirror.wait_partition_state(copy, "t", "diverged")
+        copy.weir("mirror", "resume", mirror.NAME, "--yes")
+        mirror.wait_caught_up(copy, source, "t")
+        for c in (source, copy):
+            entry, = (e["id"] for e in c.json("trash", "list")["items"] if e["reason"] != "truncated")
+            done = c.weir("trash", "restore", entry, "--as", "saved", check=False)
+            expect(done.returncode == 6 and "may have replaced" in done.stderr, f"without the flag: {done.stderr}")
+            done = c.weir("trash", "restore", entry, "--as", "saved", "--accept-loss")
+            expect("without a marker from offset 1" in done.stderr, done.stderr)
+            send_ok(producer(c), "saved", b"last")
+            expect_eq(read_committed(c, "saved", b"last"), [b"shared", b"last"], "the committed records")
 
 
 @test

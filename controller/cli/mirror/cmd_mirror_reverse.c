@@ -427,7 +427,9 @@ static int reverse_mirror(struct reversal *r)
 
 	if (reverse_plan_count(&r->plan, REVERSE_SKIP) == r->plan.n_topics)
 		return cli_fail(r->cli, CLI_FAILED,
-				"mirror %s has no topic that the source has too", name);
+				"mirror %s has no topic that the source has too; an undeleted "
+				"topic is no longer part of its mirror",
+				name);
 	if (reverse_plan_count(&r->plan, REVERSE_PROMOTE) +
 		    reverse_plan_count(&r->plan, REVERSE_REJOIN) >
 	    0) {

@@ -11,6 +11,8 @@
 
 #include <stdio.h>
 
+#define STOPPED_SHOWN_MAX 10
+
 struct switched_topic {
 	const char *name, *state;
 	struct str reason;
@@ -291,6 +293,36 @@ static void warn_of_paused_copies(const struct mirror_state *m)
 			n_paused, m->n_topics, m->name);
 }
 
+static void warn_of_stopped_partitions(const struct mirror_state *m)
+{
+	int n = 0;
+
+	for (const struct mirrored_topic *t = m->topics; t < m->topics + m->n_topics; t++)
+		for (int32_t p = 0; !mirrored_topic_is_switched(t) && p < t->image->n_partitions;
+		     p++)
+			if (mirror_report_is_stopped(t->reports[p]) && ++n <= STOPPED_SHOWN_MAX)
+				fprintf(stderr,
+					"warning: %s-%d is stopped, and fails over as it is: %s\n",
+					t->name, p,
+					text_of_user_str(m->cli, t->reports[p]->reason));
+	if (n > STOPPED_SHOWN_MAX)
+		fprintf(stderr,
+			"warning: %d more partitions are stopped; see: weir mirror describe %s\n",
+			n - STOPPED_SHOWN_MAX, m->name);
+}
+
+/* A copy follows the configs with which a restore keeps producers away from its source. */
+static void warn_of_unfinished_restores(const struct mirror_state *m)
+{
+	for (const struct mirrored_topic *t = m->topics; t < m->topics + m->n_topics; t++)
+		if (str_eq(image_topic_config(t->image, STR("max.message.bytes")), STR("0")))
+			fprintf(stderr,
+				"warning: %s has max.message.bytes=0, and will refuse all writes. "
+				"Its source was probably being restored from a backup, so records "
+				"may be missing; see: weir configs list topics/%s\n",
+				t->name, t->name);
+}
+
 static int switch_topics(struct switch_run *s)
 {
 	const char *verb = s->is_failover ? "fail over" : "promote";
@@ -306,9 +338,11 @@ static int switch_topics(struct switch_run *s)
 	mirror_state_read_reports(&s->m);
 	switch_print_cautions(&s->m, &s->shown_cautions);
 	switch_warn_of_store_problems(&s->m);
+	warn_of_unfinished_restores(&s->m);
 	take_topics(s);
 	if (s->is_failover) {
 		warn_of_paused_copies(&s->m);
+		warn_of_stopped_partitions(&s->m);
 		open_transactions_collect(&s->transactions, &s->m);
 		open_transactions_find_commits(&s->transactions, &s->m);
 	}
