@@ -219,6 +219,7 @@ def a_compacted_peer_repairs_a_log_unless_it_has_removed_tombstones():
         wait_for(lambda: "damaged" not in c.weir("topics", "compaction", "superseded", check=False).stdout, 30, "a repair and a compaction")
         c.weir("topics", "compact", "expired", check=False)
         wait_for(lambda: "expired-0: no replica has offsets 1 to 1" in check_health(c), 20, "the repair to be refused")
+        expect("move the partition's directory away" in check_health(c), check_health(c))
         purge(c, 3, "expired")
 
 

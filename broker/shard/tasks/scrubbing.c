@@ -338,8 +338,7 @@ static void describe_place(const struct partition *p, const struct scrub_place *
 			   size_t cap)
 {
 	const char *cause = "no replica has";
-	const char *advice = "start any broker that may have an intact replica; in a compacted "
-			     "topic, run weir topics compact, or let another replica lead";
+	const char *advice = "start any broker that may have an intact replica";
 	int64_t needed_bytes = v->awaited_bytes + atomic_load(&p->shard->broker->free_bytes_min);
 	char space_advice[128];
 
@@ -357,6 +356,11 @@ static void describe_place(const struct partition *p, const struct scrub_place *
 		cause = "the broker has started with damage at";
 		advice = is_on(p->shard) ? "it is checking them"
 					 : "set log.scrub.bytes.per.second above 0 to check them";
+	} else if (plog_has_holes(p->log)) {
+		advice =
+			"start the stopped brokers, and run weir topics compact. If that fails and "
+			"others are in sync, stop this broker and move the partition's directory "
+			"away";
 	}
 	snprintf(out, cap, "%s: %s offsets %" PRId64 " to %" PRId64 ": %s", p->dir_name, cause,
 		 v->from, v->to - 1, advice);
