@@ -44,8 +44,7 @@ const char *mirror_coverage_explain(enum mirror_coverage coverage)
 		       "the ACLs of the mirror's user";
 	case COVERAGE_NAME_TAKEN:
 		return "a topic of this name exists here: add it to --exclude-topics, or delete it "
-		       "if "
-		       "nothing uses it";
+		       "if nothing uses it";
 	case COVERAGE_ENDED: return "the mirror has ended";
 	}
 	return NULL;

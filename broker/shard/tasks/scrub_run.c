@@ -334,8 +334,7 @@ static const char *explain_loss(const struct scrub *s)
 {
 	if (s->has_refused_uncompacted)
 		return "these corrupt records can be repaired once another replica has compacted "
-		       "as "
-		       "far: run weir topics compact";
+		       "as far: run weir topics compact";
 	return "no replica has an intact copy of these corrupt records: fetches of them get an "
 	       "error";
 }

@@ -357,10 +357,9 @@ static void describe_place(const struct partition *p, const struct scrub_place *
 		advice = is_on(p->shard) ? "it is checking them"
 					 : "set log.scrub.bytes.per.second above 0 to check them";
 	} else if (plog_has_holes(p->log)) {
-		advice =
-			"start the stopped brokers, and run weir topics compact. If that fails and "
-			"others are in sync, stop this broker and move the partition's directory "
-			"away";
+		advice = "start the stopped brokers, and run weir topics compact. If that fails "
+			 "and others are in sync, stop this broker and move the partition's "
+			 "directory away";
 	}
 	snprintf(out, cap, "%s: %s offsets %" PRId64 " to %" PRId64 ": %s", p->dir_name, cause,
 		 v->from, v->to - 1, advice);
