@@ -208,11 +208,6 @@ bool reconcile_is_in_elr(const struct partition *p)
 	return image_ids_has(&gather_facts(p).metadata->elr, p->replica.self);
 }
 
-bool reconcile_predates_loss(const struct partition *p)
-{
-	return p->reconcile.passed_loss_epoch != p->reconcile.loss_epoch;
-}
-
 void reconcile_pass_loss(struct partition *p)
 {
 	p->reconcile.passed_loss_epoch = p->reconcile.loss_epoch;

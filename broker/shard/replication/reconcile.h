@@ -5,6 +5,7 @@
  *   leader has an unverified log       resigns and reports; the controller elects the follower */
 #pragma once
 #include "broker/shard/partition/discard.h"
+#include "broker/shard/partition/partition.h"
 
 /* Follower: the reason and evidence for truncating at `offset`. */
 struct discard reconcile_truncation(const struct partition *, int64_t offset);
@@ -24,7 +25,10 @@ bool reconcile_has_uncompared_tail(const struct partition *, int64_t leader_star
 /* Follower: is its log that of a compacted topic from before the last accepted loss?  Compaction
  * may have removed values from it, or from the leader's, in favour of lost records.  Its fetches
  * say so, and the leader either sends it back to the log start or takes them as usual. */
-bool reconcile_predates_loss(const struct partition *);
+static inline bool reconcile_predates_loss(const struct partition *p)
+{
+	return p->reconcile.passed_loss_epoch != p->reconcile.loss_epoch;
+}
 void reconcile_adopt_loss(struct partition *); /* before the replica takes a role */
 void reconcile_pass_loss(struct partition *);  /* its log is empty, or the leader accepts it */
 /* Leader: is the follower known to be in neither the ISR nor the ELR? */
