@@ -341,7 +341,8 @@ static enum err heal(struct scrub_round *r, bool *is_good)
 /* Another replica may have removed a tombstone whose key still has a value here. */
 static bool must_be_whole(const struct scrub_round *r)
 {
-	return r->is_dense || (r->is.to > r->order.clean_to && !r->is.accepts_holes);
+	return r->is_dense ||
+	       ((r->is.to > r->order.clean_to || r->is.doubts_source) && !r->is.accepts_holes);
 }
 
 static bool is_welcome(const struct scrub_round *r, const struct batch *b)

@@ -50,6 +50,7 @@ struct scrub {
 	bool is_trial;         /* see scrub_begin_trial */
 	bool accepts_holes;    /* set for scrub_give: the replica lacks only superseded records */
 	int64_t source_compacted_to; /* the same: how far that replica has compacted, at least */
+	bool doubts_source; /* for scrub_give: it may lack records that nothing here supersedes */
 	bool has_refused_uncompacted; /* a replica had the records, but had compacted too little */
 	int64_t read_bytes, written_bytes;
 	int64_t n_mended, n_lost; /* places; lost: nobody had them, they stay as they are */

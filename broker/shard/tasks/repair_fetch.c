@@ -31,10 +31,22 @@ static void add(struct repair_fetch *c, int32_t broker)
 		c->brokers.v[c->brokers.n++] = broker;
 }
 
-struct repair_fetch *repair_fetch_new(struct partition *p, void (*done)(void *arg), void *arg)
+static const struct image_partition *find_metadata(const struct partition *p)
 {
 	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
-	const struct image_partition *ip = t ? image_partition(t, p->number) : NULL;
+
+	return t ? image_partition(t, p->number) : NULL;
+}
+
+static bool may_predate_loss(const struct image_partition *ip, int32_t broker)
+{
+	return !ip || (ip->loss_epoch > 0 && !image_ids_has(&ip->isr, broker) &&
+		       !image_ids_has(&ip->elr, broker));
+}
+
+struct repair_fetch *repair_fetch_new(struct partition *p, void (*done)(void *arg), void *arg)
+{
+	const struct image_partition *ip = find_metadata(p);
 	struct repair_fetch *c = mem_alloc(sizeof(*c));
 
 	c->p = p;
@@ -98,8 +110,9 @@ static void take(struct repair_fetch *c, struct reader *r)
 	c->answer.error = (enum kerr)out->responses->partitions->error_code;
 	c->answer.end = out->responses->partitions->high_watermark;
 	c->answer.compacted_to = out->responses->partitions->compacted_to;
+	c->answer.may_predate_loss = may_predate_loss(find_metadata(c->p), c->answer.broker);
 	c->answer.has_only_superseded_holes =
-		out->responses->partitions->has_holes &&
+		!c->answer.may_predate_loss && out->responses->partitions->has_holes &&
 		out->responses->partitions->tombstones_removed_to <= 0;
 	/* The reader's bytes are gone when this returns. */
 	if (records->n > 0)

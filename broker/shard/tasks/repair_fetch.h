@@ -17,6 +17,7 @@ struct repair_fetch_response {
 	int64_t end;        /* its high watermark */
 	int64_t compacted_to; /* 0: not known */
 	int32_t broker;
+	bool may_predate_loss; /* its holes may be in favour of records that were lost since */
 	bool has_only_superseded_holes; /* it is compacted, but has lost no tombstone or marker */
 };
 const struct repair_fetch_response *repair_fetch_response(const struct repair_fetch *);

@@ -384,6 +384,7 @@ static void give_work(struct job *job)
 
 	r->s->accepts_holes = a->has_only_superseded_holes;
 	r->s->source_compacted_to = a->compacted_to;
+	r->s->doubts_source = a->may_predate_loss;
 	r->is_useful = scrub_give(r->s, (const uint8_t *)a->records.at, a->records.n,
 				  a->records.n == 0 && a->end >= r->s->to);
 }

@@ -334,6 +334,12 @@ bool scrubbing_mends(const struct partition *p)
 	return p->scrubbed.note && p->scrubbed.note->is_mending;
 }
 
+static bool is_alone_after_loss(const struct partition *p)
+{
+	return p->reconcile.loss_epoch > 0 && partition_is_leader(p) &&
+	       replica_isr_count(&p->replica) == 1;
+}
+
 static void describe_place(const struct partition *p, const struct scrub_place *v, char *out,
 			   size_t cap)
 {
@@ -356,6 +362,9 @@ static void describe_place(const struct partition *p, const struct scrub_place *
 		cause = "the broker has started with damage at";
 		advice = is_on(p->shard) ? "it is checking them"
 					 : "set log.scrub.bytes.per.second above 0 to check them";
+	} else if (plog_has_holes(p->log) && is_alone_after_loss(p)) {
+		advice = "start the stopped brokers. If that does not help, stop this broker and "
+			 "elect another replica with weir leaders elect --unclean";
 	} else if (plog_has_holes(p->log)) {
 		advice = "start the stopped brokers, and run weir topics compact. If that fails "
 			 "and others are in sync, stop this broker and move the partition's "
