@@ -6,6 +6,7 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import damaged_reads
 from abort_checksums import flip
 from lib.clients import producer, read_all, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
@@ -101,6 +102,10 @@ def drop_last_batch(c, broker):
     while end < len(data):
         last, end = end, end + 12 + int.from_bytes(data[end + 8:end + 12], "big")
     os.truncate(segment, last)
+
+
+def damage_batch(c, broker, batch, position):
+    damaged_reads.flip(c.log_dir(broker, "t"), batch, (position, 1))
 
 
 def count_refetches(c, broker):
@@ -216,6 +221,52 @@ def followers_repair_the_elected_log_before_they_replace_their_own():
             for broker in (2, 1):
                 c.weir("leaders", "elect", "t-0", "--to", str(broker))
                 expect_eq(read_table(c), table, f"the table of broker {broker} (closed: {is_closed})")
+
+
+@test
+def a_follower_that_compacted_for_lost_records_repairs_nothing():
+    """Its gap would bring the deleted key back.  Health names the way out."""
+    with Cluster(2) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact")
+        p = producer(c)
+        send_ok(p, "t", b"old", key=b"a")
+        send_ok(p, "t", None, key=b"a")
+        for _ in range(8):    # a start checks the log's last batches itself
+            send_ok(p, "t", os.urandom(5000), key=b"b")
+        send_ok(p, "t", b"last", key=b"b")
+        stop(c, 2)
+        c.wait_isr("t", [1])
+        send_ok(p, "t", b"lost", key=b"a")
+        c.weir("topics", "compact", "t", check=False)
+        stop(c, 1)
+        damage_batch(c, 2, 1, 25)
+        c.restart(2)
+        wait_for(lambda: elect_unclean(c) == 2, 30, "the unclean election")
+        c.restart(1)
+        wait_for(lambda: "elect another replica" in c.weir("cluster", "health", check=False).stdout, 30, "the advice")
+        expect_eq((c.partition("t")["isr"], count_refetches(c, 1)), ([2], 0), "the ISR, and the refetches of broker 1")
+        stop(c, 2)
+        wait_for(lambda: elect_unclean(c) == 1, 30, "the second election")
+        c.restart(2)
+        hand_leadership_to(c, 2, [1, 2])
+        expect_eq(read_table(c), {b"a": b"lost", b"b": b"last"}, "the table")
+
+
+@test
+def a_damaged_base_offset_from_the_leader_is_no_gap():
+    with Cluster(2, {"log.scrub.bytes.per.second": 0}) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact")
+        stop(c, 2)
+        c.wait_isr("t", [1])
+        p = producer(c)
+        for key in b"abc":
+            send_ok(p, "t", b"value", key=bytes([key]))
+        damage_batch(c, 1, 1, 1)
+        c.restart(2)
+        wait_for(lambda: "does not continue the log" in c.log_text(2), 30, "the refusal")
+        damage_batch(c, 1, 1, 1)    # undoes it
+        hand_leadership_to(c, 2, [1, 2])
+        expect_eq(len(read_table(c)), 3, "the number of keys")
 
 
 if __name__ == "__main__":

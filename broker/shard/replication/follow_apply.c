@@ -335,6 +335,19 @@ static enum follow_verdict fetch_anew(struct partition *p, const struct fetch_re
 	return restart_log(p, r->log_start_offset, why, NULL);
 }
 
+/* No CRC covers a base offset, so a gap may be damage.  The batches of one response are from one
+ * segment, and the next of them begins at `rest`. */
+static bool is_in_order(const struct piece *piece, const struct batch *b, const uint8_t *rest,
+			const uint8_t *end)
+{
+	struct batch next;
+
+	if (piece->n > 0 && batch_last_offset(b) - piece->v[0].view.base_offset > INT32_MAX)
+		return false;
+	return batch_view(&next, rest, end - rest) != BATCH_OK ||
+	       next.base_offset > batch_last_offset(b);
+}
+
 /* A partial batch at the end is cut off by the leader's byte limit: it comes again. */
 static enum err append_all(struct partition *p, const struct fetch_response_partition *r,
 			   bool *is_refused)
@@ -352,7 +365,8 @@ static enum err append_all(struct partition *p, const struct fetch_response_part
 		at += b.size;
 		if (batch_last_offset(&b) < piece.next && plog_start(p->log) < plog_end(p->log))
 			continue; /* an answer that overlaps an earlier one */
-		if (b.base_offset > piece.next && accept_holes(p, r))
+		if (b.base_offset > piece.next && is_in_order(&piece, &b, at, end) &&
+		    accept_holes(p, r))
 			piece.next = b.base_offset;
 		if (!take_batch(p, &piece, &b)) {
 			*is_refused = true;
