@@ -24,6 +24,7 @@
 #include "broker/shard/partition_open_priv.h"
 #include "broker/shard/replication/replica_report.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/partition/discard.h"
 #include "broker/shard/trash/trash.h"
 #include "common/base/log.h"
 #include "common/meta/replica_dirs.h"
@@ -608,6 +609,8 @@ static void opened(struct open_job *j)
 				  : 0;
 	p->doubts_compacted_to = !j->options.clean;
 	load_reconcile(j);
+	if (plog_start(p->log) > 0) /* a start resets the trash's timers */
+		discard_note_trim(p);
 	if ((j->err = j->producers_err))
 		return;
 	if (j->recovery.bytes_scanned > 0 || j->recovery.bytes_cut > 0)

@@ -200,6 +200,33 @@ def transactions_and_compaction_survive():
 
 
 @test
+def compaction_keeps_the_markers_of_trimmed_transactions():
+    """The second trim would otherwise give the first one's records the next marker of their producer."""
+    for restarts in (False, True):
+        with Cluster(1, {"log.retention.check.interval.ms": 100}) as c:
+            c.create("t", [[1]], cleanup_policy="compact,delete", delete_retention_ms=0, segment_ms=1)
+            p, plain = producer(c, transactional_id="x"), producer(c)
+            p.init_transactions(30 * PATIENCE)
+            p.begin_transaction()
+            send_ok(p, "t", b"aborted", key=b"a")
+            c.weir("topics", "trim", "t", "--before", "latest", "--yes")
+            p.abort_transaction(30 * PATIENCE)
+            wait_for(lambda c=c: not Path(c.log_dir(1, "t"), f"{0:020}.log").exists(), 30, "the removal of the trimmed segment")
+            if restarts:
+                restart_all(c)
+            for _ in range(3):
+                send_ok(plain, "t", b"filler", key=b"f")
+                c.weir("topics", "compact", "t")
+            p.begin_transaction()
+            send_ok(p, "t", b"last", key=b"b")
+            p.commit_transaction(30 * PATIENCE)
+            read_committed(c, "t", b"last")
+            c.weir("topics", "trim", "t", "--before", "latest", "--yes")
+            c.weir("trash", "restore", "t", "--as", "copy")
+            expect_eq(read_committed(c, "copy", b"last"), [b"filler", b"last"], f"the committed records (restart: {restarts})")
+
+
+@test
 def an_open_transaction_is_named_and_an_operator_can_abort_it():
     with Cluster(1) as c:
         c.create("t", [[1]])

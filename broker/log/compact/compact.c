@@ -180,6 +180,7 @@ static void begin_index(struct round *r)
 					   .now_ms = o->bounds.now_ms,
 					   .delete_retention_ms = o->delete_retention_ms,
 					   .may_forget = o->may_forget,
+					   .keeps_markers = o->keeps_markers,
 					   .producers = o->producers,
 					   .n_producers = o->n_producers };
 	compact_read_close(&r->in);

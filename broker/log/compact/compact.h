@@ -25,6 +25,7 @@ struct compact_order {
 	struct compact_bounds bounds;
 	int64_t delete_retention_ms;
 	bool may_forget; /* tombstones, once their time is over */
+	bool keeps_markers; /* even then */
 	int64_t map_bytes, buffer_bytes;
 	int64_t output_bytes_max; /* a larger new segment ends the round with ERR_NOSPACE; 0: any */
 	double map_load;

@@ -127,6 +127,8 @@ bool compact_filter_index(struct compact_filter *f, struct compact_map *map, con
 
 bool compact_has_expired(const struct compact_rules *rules, const struct batch *b)
 {
+	if (rules->keeps_markers && (b->attributes & BATCH_CONTROL))
+		return false;
 	return rules->may_forget && (b->attributes & BATCH_DELETE_HORIZON) &&
 	       b->base_timestamp_ms <= rules->now_ms;
 }

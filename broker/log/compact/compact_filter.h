@@ -29,6 +29,7 @@ struct compact_rules {
 	int64_t map_end;
 	int64_t now_ms, delete_retention_ms;
 	bool may_forget; /* tombstones and markers whose horizon has passed */
+	bool keeps_markers;
 	const struct compact_producer *producers; /* by id */
 	int32_t n_producers;
 };

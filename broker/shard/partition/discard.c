@@ -13,7 +13,9 @@
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/tier/local_retention.h"
 #include "broker/shard/trash/trash.h"
+#include "broker/shard/trash/trash_manifest.h"
 #include "broker/shard/trash/trash_put.h"
+#include "broker/shard/trash/trash_retention.h"
 #include "common/base/log.h"
 #include "common/meta/restoring.h"
 #include "common/meta/topic_names.h"
@@ -223,6 +225,20 @@ static enum err raise_start(struct partition *p, int64_t offset, struct discard 
 	return e;
 }
 
+void discard_note_trim(struct partition *p)
+{
+	p->discarding.trimmed_ms = i64_max(env_mono_ms(p->shard->env), 1);
+}
+
+bool discard_has_trim_in_trash(const struct partition *p)
+{
+	const struct shard *s = p->shard;
+	int64_t keep_ms = trash_retention_choose(s, image_topic_by_id(s->image, p->topic_id));
+
+	return p->discarding.trimmed_ms > 0 &&
+	       env_mono_ms(s->env) - p->discarding.trimmed_ms - keep_ms < TRASH_EXTEND_MS(keep_ms);
+}
+
 static bool is_trim_wanted(const struct trim *t)
 {
 	const struct partition *p = t->change.p;
@@ -264,6 +280,7 @@ static void end_trim(struct log_change *c, enum err e)
 
 	unqueue_trim(t);
 	trash_put_end(t->trash, c->p);
+	discard_note_trim(c->p);
 	if (!e && is_trim_wanted(t) && (e = raise_start(c->p, t->offset, t->why)))
 		partition_fail(c->p, e);
 	mem_free(t);

@@ -78,6 +78,9 @@ must_check enum err discard_run_cut(struct discard_cut *, struct plog *);
  * trim is given up if it loses the leadership before that.  Retention removes the segments.
  * With a remote log a leader's start rises at most to its start, and a follower's to its end. */
 must_check enum err discard_log_start(struct partition *, int64_t offset, struct discard);
+/* May the trash still have records that were trimmed from this log? */
+bool discard_has_trim_in_trash(const struct partition *);
+void discard_note_trim(struct partition *);
 
 /* One plog_retain, within a change of the log. */
 struct discard_expiry {

@@ -86,6 +86,7 @@ struct durable_start { /* owned by durable_start.c; none is above the log start 
 
 struct discarding {               /* the jobs of discard.h; zeroed at first */
 	struct trim *queued_trim; /* has not begun, so its offset may still rise; or NULL */
+	int64_t trimmed_ms;       /* monotonic: when the trash may last have got a trim; 0: never */
 	bool is_cutting;          /* a struct discard_cut is queued or running */
 	bool is_adoption_due;     /* metadata waits for it, or for a rebuild (partition_adopt.c) */
 	bool is_retaining, is_retention_due; /* tasks/retention.c */

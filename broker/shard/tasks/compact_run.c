@@ -78,6 +78,7 @@ static void begin_round(struct compact_run *r)
 			    .now_ms = env_wall_ms(p->shard->env) },
 		.delete_retention_ms = p->conf.delete_retention_ms,
 		.may_forget = are_all_in_sync(p),
+		.keeps_markers = discard_has_trim_in_trash(p), /* they may end its transactions */
 		.map_bytes = c->cleaner_map_bytes / threads,
 		.output_bytes_max =
 			compacting_has_room(p, &r->extent) ? 0 : i64_max(note->spare_bytes, 1),
