@@ -153,6 +153,31 @@ def trimmed_records_take_no_marker_from_the_records_that_replaced_them():
 
 
 @test
+def a_copy_that_was_trimmed_to_its_end_notices_replaced_records():
+    with mirror.pair(source_brokers=2) as (source, copy):
+        source.create("t", [[1, 2]], min_insync_replicas=1)
+        write(source, "t", 5)
+        mirror.create(copy, source, "--follow-deletions")
+        source.kill(2)
+        source.wait_isr("t", [1])
+        write(source, "t", 5)
+        mirror.wait_caught_up(copy, source, "t")
+        source.weir("topics", "trim", "t", "--before", "latest", "--yes", check=False)
+        wait_for(lambda: mirror.read_offsets(copy, "t", -2) == [10], 60, "the trim of the copy")
+        copy.weir("mirror", "pause", mirror.NAME)
+        source.kill(1)
+        source.restart(2)
+        wait_for(lambda: elect_unclean(source) == 2, 30, "the unclean election")
+        for _ in range(2):
+            write(source, "t", 5)
+        copy.weir("mirror", "resume", mirror.NAME, check=False)
+        mirror.wait_partition_state(copy, "t", "diverged")
+        copy.weir("mirror", "resume", mirror.NAME, "--yes")
+        mirror.wait_caught_up(copy, source, "t")
+        mirror.expect_same_batches(copy, source, "t")
+
+
+@test
 def a_source_that_comes_back_empty_deletes_nothing():
     with mirror.pair() as (source, copy), OldSource(source.bootstrap) as address, \
          Cluster(1, mirror.CONF, {"cluster.id": source.weir("cluster", "id").stdout.strip()}) as empty:
