@@ -177,6 +177,7 @@ def a_restore_to_a_time_names_the_generation_with_deleted_records():
         backup(c, "create")
         time = backup(c, "list")["items"][0]["time"]
         backup(c, "restore", "t", "--as", "back", "--until", time, says="--generation 1 has them")
+        backup(c, "restore", "t", "--as", "earlier", "--until", "1h", says="--generation 1 has them")
 
 
 @test

@@ -28,6 +28,20 @@ const Weir__BackupManifest *backup_rewind_find_generation(struct backup_dir *d, 
 	return NULL;
 }
 
+const Weir__BackupManifest *backup_rewind_find_next(struct backup_dir *d, int64_t restored,
+						    int64_t until_ms)
+{
+	for (int i = 0; i < d->n_earlier && d->earlier[i] < restored; i++) {
+		struct arena_mark mark = arena_mark(&d->cli->mem);
+		Weir__BackupManifest *m = NULL;
+
+		if (!backup_dir_read_manifest(d, d->earlier[i], &m) && m->time_ms > until_ms)
+			return m;
+		arena_release(&d->cli->mem, mark);
+	}
+	return NULL;
+}
+
 static bool has_batch(const struct backup_dir *d, const char *path, const Weir__BackupFile *f,
 		      const Weir__BackupBatch *wanted)
 {

@@ -9,6 +9,9 @@
  * cli->mem; or NULL. */
 const Weir__BackupManifest *backup_rewind_find_generation(struct backup_dir *, int64_t restored,
 							  int64_t until_ms);
+/* The same for the oldest one that is later than until_ms. */
+const Weir__BackupManifest *backup_rewind_find_next(struct backup_dir *, int64_t restored,
+						    int64_t until_ms);
 /* Replaces the topic's positions with those of `earlier`, which may be NULL.  A position becomes 0
  * if `earlier` lacks it, or saw another log in its partition.  Returns the number of those. */
 size_t backup_rewind_topic(struct backup_dir *, Weir__BackupTopic *,

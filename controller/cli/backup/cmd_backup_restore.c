@@ -592,6 +592,8 @@ static void rewind_offsets(struct restore_run *r)
 		return;
 	earlier = backup_rewind_find_generation(&r->dir, r->manifest->generation, r->until_ms);
 	warn_of_earlier_records(r, earlier);
+	warn_of_earlier_records(
+		r, backup_rewind_find_next(&r->dir, r->manifest->generation, r->until_ms));
 	if (cli_switch(r->cli, "no-offsets"))
 		return;
 	for (struct restore_target *t = r->targets; t < r->targets + r->n_targets; t++) {
