@@ -243,12 +243,12 @@ def trimmed_records_that_an_unclean_election_gave_up_are_not_mixed_with_later_on
             want = values(c, "t")[:second_trim]
             c.weir("topics", "trim", "t", "--before", str(second_trim), "--yes")
             entry, = (e["id"] for e in list_trash(c) if e["reason"] == "trimmed")
-            c.weir("trash", "restore", entry, "--as", "saved")
+            done = c.weir("trash", "restore", entry, "--as", "saved")
             expect_eq(values(c, "saved"), want, f"the records after trims at {first_trim} and {second_trim}")
-            if first_trim > second_trim:
-                done = c.weir("trash", "restore", entry, "--as", "lost", "--at", "4", "--accept-loss")
-                expect("may have replaced the records from offset 1 on" in done.stderr, done.stderr)
-                expect_eq(values(c, "lost"), [b"shared"] + [b"only"] * 4, "the records that were given up")
+            expect("--at 1 --accept-loss" in done.stderr, done.stderr)
+            done = c.weir("trash", "restore", entry, "--as", "lost", "--at", "1", "--accept-loss")
+            expect("may have replaced the records from offset 1 on" in done.stderr, done.stderr)
+            expect_eq(values(c, "lost"), [b"shared"] + [b"only"] * (first_trim - 1), "the records that were given up")
 
 
 @test

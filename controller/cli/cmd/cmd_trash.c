@@ -328,6 +328,7 @@ static int restore_chosen_run(struct cli *cli, const struct view *v, const struc
 	const char *at = cli_flag(cli, "at");
 
 	item.has_at = at != NULL;
+	item.prefers_doubtful = at && cli_switch(cli, "accept-loss");
 	item.at = INT64_MAX;
 	if (at && item.kind != TRASH_KIND_START)
 		return cli_fail(cli, CLI_USAGE, "--at applies only to trimmed or expired records");

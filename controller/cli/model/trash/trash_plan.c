@@ -303,11 +303,18 @@ static int64_t find_valid_end(const struct image *im, const Weir__TrashEntry *e)
 	return i64_max(end, e->start);
 }
 
+static bool is_doubtful_at(const struct trash_holder *h, int64_t offset)
+{
+	return h->doubtful_from >= 0 && h->doubtful_from <= offset && offset < h->end;
+}
+
 static bool is_better_run(const struct trash_item *item, const struct trash_holder *h,
 			  const struct trash_holder *than)
 {
 	int64_t at = item->at;
 
+	if (item->prefers_doubtful && is_doubtful_at(h, at) != is_doubtful_at(than, at))
+		return is_doubtful_at(h, at);
 	if (item->has_at && h->end != than->end && i64_min(h->end, than->end) <= at)
 		return h->end > than->end;
 	if (item->has_at && h->start != than->start && i64_max(h->start, than->start) > at)
@@ -353,6 +360,8 @@ static struct copies offer_doubtful(struct arena *mem, const struct trash_item *
 		h.doubtful_from = valid_end;
 		h.end_min = c->entry->compacted ? h.start : h.end;
 		offer_run(item, im, c->entry, h, plan);
+		if (image_broker_active(im, c->broker))
+			plan->doubtful_at = i64_max(plan->doubtful_at, valid_end);
 	}
 	return (struct copies){ valid, n };
 }
@@ -399,6 +408,8 @@ static void plan_part(struct arena *mem, const struct trash_item *item, struct c
 		offer_run(item, im, first->entry, h, plan);
 		i += n;
 	}
+	if (plan->n_holders == 0 || plan->holders[0].doubtful_from >= 0)
+		plan->doubtful_at = -1;
 	if (plan->n_holders > 0)
 		plan->omitted = find_omitted(all, im, &plan->holders[0]);
 }
@@ -462,7 +473,7 @@ struct trash_partition_plan trash_plan_partition(struct arena *mem, const struct
 {
 	struct copies all = copies_of(item, partition);
 	const Weir__TrashEntry *latest = find_latest(all), *shape = latest ? latest : item->newest;
-	struct trash_partition_plan plan = { 0 };
+	struct trash_partition_plan plan = { .doubtful_at = -1 };
 
 	if (item->kind == TRASH_KIND_TOPIC)
 		plan_whole(mem, all, latest, im, &plan);

@@ -23,7 +23,7 @@ struct trash_item {
 	const struct trash_copy *copies; /* by partition, broker and start */
 	int32_t n_copies, n_partitions;
 	/* Instead of the longest run of records: the first that reaches `at`, or else the last. */
-	bool has_at;
+	bool has_at, prefers_doubtful; /* the latter: a run that is doubtful at `at` */
 	int64_t at;
 };
 /* Sorts the copies; the items point into them, the oldest first.  Returns how many. */
@@ -52,6 +52,7 @@ struct trash_partition_plan {
 	struct image_ids replicas; /* registered brokers; the holders are among them */
 	bool may_lack_records;     /* committed ones: no holder is known to have all */
 	const Weir__TrashEntry *omitted; /* the last one with records outside the run; or NULL */
+	int64_t doubtful_at; /* a doubtful run that was not chosen has this offset; or -1 */
 };
 struct trash_range {
 	int64_t start, end;

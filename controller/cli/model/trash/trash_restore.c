@@ -271,6 +271,7 @@ static struct trash_partition_plan plan_on_broker(const struct restore *r, int32
 	struct trash_item own = *r->item;
 
 	own.has_at = true;
+	own.prefers_doubtful = false;
 	own.at = at;
 	own.n_copies = 0;
 	for (const struct trash_copy *c = r->item->copies; c < r->item->copies + r->item->n_copies;
@@ -324,6 +325,7 @@ static int replace_damaged_holder(const struct restore *r, int32_t partition)
 			continue;
 		}
 		other.omitted = plan->omitted;
+		other.doubtful_at = plan->doubtful_at;
 		*plan = other;
 		if ((code = stage_partitions(r, partition, 1)))
 			return code;
@@ -523,6 +525,12 @@ static void warn_of_omitted_records(const struct restore *r)
 	for (int32_t p = 0; r->item->kind == TRASH_KIND_START && p < r->n; p++) {
 		const Weir__TrashEntry *e = r->plans[p].omitted;
 
+		if (r->plans[p].doubtful_at >= 0)
+			fprintf(stderr,
+				"warning: the trash also has records of %s-%d that a later leader "
+				"may have replaced; restore them as another topic with --at %lld "
+				"--accept-loss\n",
+				r->item->newest->topic, p, (long long)r->plans[p].doubtful_at);
 		if (e)
 			fprintf(stderr,
 				"warning: the trash has other records of %s-%d, such as offsets "
