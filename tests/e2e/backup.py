@@ -586,8 +586,8 @@ def the_broker_validates_copied_batches():
         expect_eq(append(None)["log_end"], 0, "the log end after refusals")
         expect_eq(append(batches([b"a"], far) + batches([b"b"], 2 * far))["log_end"], 2 * far + 1, "the log end behind wide gaps")
         expect("the log ends at" in append(good)["error_message"], "an append at an old end")
-        c.weir("topics", "trim", "t", "--before", str(far), "--yes")
         c.weir("configs", "unset", "topics/t", "internal.restore")
+        c.weir("topics", "trim", "t", "--before", str(far), "--yes")
         backup(c, "create", d, "t")
         backup(c, "restore", d, "t", "--as", "copy")
         for node in 1, 2:

@@ -10,18 +10,13 @@ import damaged_reads
 from abort_checksums import flip
 from lib.clients import producer, read_all, send_ok, values
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
-from moved_replicas import elect_broker_2, restore_truncated
+from moved_replicas import elect_broker_2, hand_leadership_to, restore_truncated
 from restored_broker import CHECKPOINT_OFTEN, data_dir, stop
 from share_leader import elect_unclean
 
 
 def read_table(c):
     return {m.key(): m.value() for m in read_all(c, "t")}
-
-
-def hand_leadership_to(c, broker, isr):
-    c.wait_isr("t", isr)
-    c.weir("leaders", "elect", "t-0", "--to", str(broker))
 
 
 @test

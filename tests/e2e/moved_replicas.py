@@ -1,10 +1,8 @@
 #!/usr/bin/python3
 """moved_replicas.py - no reassignment or cancel deletes the only copy of acknowledged records."""
-import json
 import os
 import sys
 from contextlib import contextmanager
-from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, read_all, send_ok, values
@@ -304,6 +302,11 @@ def a_leader_that_hides_records_is_reported():
         c.weir("configs", "set", "topics/t", "min.insync.replicas=1")
         expect_eq(values(c, "t"), [b"a", b"b"], "the records")
         wait_for(lambda: "hide" not in c.weir("cluster", "health", check=False).stdout, 30, "the end of the finding")
+
+
+def hand_leadership_to(c, broker, isr):
+    c.wait_isr("t", isr)
+    c.weir("leaders", "elect", "t-0", "--to", str(broker))
 
 
 def restore_all(c):
