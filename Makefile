@@ -1,11 +1,13 @@
 # Weir.  `make help` lists the targets; everything is built below build/.
 #
 # One object rule, sources found by folder: a new .c file needs no edit here.
-#   BUILD=release|debug|asan|ubsan|asanubsan|tsan|fuzz    CC=gcc|clang    T=part-of-a-test's-name    V=1
+#   BUILD=release|debug|asan|ubsan|asanubsan|tsan|fuzz    CC=gcc|clang-22    T=part-of-a-test's-name    V=1
 
 BUILD ?= release
 ifeq ($(origin CC),default)
-CC := gcc
+CC := $(shell sh deploy/compiler.sh)
+else
+CC_SUFFIX := $(if $(findstring clang,$(CC)),-clang)
 endif
 MAKEFLAGS += --no-builtin-rules --no-print-directory
 .SUFFIXES:
@@ -13,7 +15,7 @@ MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DELETE_ON_ERROR:
 
 is_clang := $(findstring clang,$(CC))
-B   := build/$(BUILD)$(if $(filter-out fuzz,$(BUILD)),$(if $(is_clang),-clang))
+B   := build/$(BUILD)$(if $(filter-out fuzz,$(BUILD)),$(CC_SUFFIX))
 GEN := build/gen
 PREFIX ?= /usr/local
 
@@ -67,6 +69,11 @@ ifneq ($(filter e2e combined interop% tier-stores upgrade pages packages perf% f
 $(shell sh deploy/setup.sh build test $(if $(filter packages interop% tier-stores perf-app perf-damage perf-schemas perf-groups perf-txn perf-share perf-outage,$(GOALS)),clients) \
 	$(if $(filter perf-sick,$(GOALS)),sick) >&2)
 endif
+ifneq ($(filter unit lint e2e combined interop% tier-stores upgrade pages packages hosts perf% mutants chaos% changed,$(GOALS)),)
+ifneq ($(shell sh tests/lib/venv.sh >&2 && echo ok),ok)
+$(error the tests' Python libraries could not be installed)
+endif
+endif
 ifneq ($(filter-out clean help format quick test ci demo uninstall,$(GOALS)),)
 LACKS := $(strip $(shell for t in $(firstword $(CC)) pkg-config protoc protoc-c; do \
 		command -v $$t >/dev/null || echo $$t; done; \
@@ -78,6 +85,7 @@ $(error missing here: $(LACKS). On Debian `deploy/setup.sh build` installs them)
 endif
 endif
 endif
+export PATH := $(CURDIR)/build/venv/bin:$(PATH)
 PKG_CFLAGS := $(shell pkg-config --cflags $(PKGS) 2>/dev/null)
 PKG_LIBS   := $(shell pkg-config --libs $(PKGS) 2>/dev/null) -lgssapi_krb5 -lkrb5 -lsnappy -lpthread -lm
 # RE2 is linked statically, and with it Abseil where it needs that: their shared libraries have other
@@ -88,7 +96,7 @@ PKG_LIBS   += -Wl,--start-group $(patsubst -lre2,-l:libre2.a,$(patsubst -labsl_%
 	-Wl,--end-group -lstdc++ -lm
 
 CPPFLAGS += -D_GNU_SOURCE -I. -I$(GEN) $(PKG_CFLAGS)
-CFLAGS   += -std=gnu11 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)=.
+CFLAGS   += -std=gnu23 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)=.
 # Compute as on x86, where char is signed and a * b + c is rounded twice.
 CFLAGS   += $(if $(filter x86_64%,$(shell $(CC) -dumpmachine 2>/dev/null)),,-fsigned-char -ffp-contract=off)
 ifeq ($(BUILD),asanubsan)
@@ -171,7 +179,7 @@ GEN_H := $(GEN_C:.c=.h)
 $(GEN)/kgen: $(KGEN_C) $(wildcard proto/*.h)
 	@mkdir -p $(@D)
 	$(call say,CC)
-	$(Q)$(CC) -std=gnu11 -D_GNU_SOURCE -O1 -g -I. $(WARN) -o $@ $(KGEN_C)
+	$(Q)$(CC) -std=gnu23 -D_GNU_SOURCE -O1 -g -I. $(WARN) -o $@ $(KGEN_C)
 
 $(GEN)/kafka.mk: $(GEN)/kgen $(MSGS) proto/kafka
 	@rm -rf $(GEN)/kafka.new && mkdir -p $(GEN)/kafka $(GEN)/kafka.new
@@ -206,7 +214,7 @@ $(B)/obj/%.o: %.c | $(GEN_H)
 $(B)/obj/%.o: %.cc
 	@mkdir -p $(@D)
 	$(call say,CXX)
-	$(Q)$(CCACHE) $(CC) -I. $(RE2_CFLAGS) $(filter-out -std=%,$(CFLAGS)) -std=gnu++17 -fno-exceptions -fno-rtti \
+	$(Q)$(CCACHE) $(CC) -I. $(RE2_CFLAGS) $(filter-out -std=%,$(CFLAGS)) -std=gnu++23 -fno-exceptions -fno-rtti \
 		$(if $(is_clang),-fno-sanitize=function) -Wall -Wextra -Werror -MMD -MP -c -o $@ $<
 
 # Under the sanitizers a test program takes longer to optimize than to run.
@@ -223,10 +231,10 @@ $(B)/obj/common/web/console.o: private CPPFLAGS += -DCONSOLE_SUM=$(firstword $(s
 $(B)/preload/image.o: $(PRELOAD_C) controller/cli/chaos/preload_control.h
 	@mkdir -p $(@D)
 	$(call say,CC)
-	$(Q)$(CC) -std=gnu11 -D_GNU_SOURCE -I. -O2 $(WARN) -fPIC -shared -s -Wl,-z,relro,-z,now,-z,noexecstack \
+	$(Q)$(CC) -std=gnu23 -D_GNU_SOURCE -I. -O2 $(WARN) -fPIC -shared -s -Wl,-z,relro,-z,now,-z,noexecstack \
 		-o $(@D)/preload.so $<
-	@{ echo 'const unsigned char preload_image[] = {'; od -An -v -tu1 $(@D)/preload.so | sed 's/[0-9]\+/&,/g'; \
-		echo '}; const __SIZE_TYPE__ preload_image_bytes = sizeof(preload_image);'; } >$(@D)/image.c
+	@printf '%s\n' 'const unsigned char preload_image[] = {' '#embed "preload.so"' '};' \
+		'const __SIZE_TYPE__ preload_image_bytes = sizeof(preload_image);' >$(@D)/image.c
 	$(Q)$(CC) $(CFLAGS) -c -o $@ $(@D)/image.c
 
 LIBCOMMON := $(B)/libcommon.a
@@ -280,7 +288,7 @@ $(B)/tests/%: $(B)/obj/tests/%.o $(LIBS_ALL)
 $(B)/tests/perf/delayed_file: tests/perf/faulty/delayed_file.c
 	@mkdir -p $(@D)
 	$(call say,CC)
-	$(Q)$(CC) -std=gnu11 -D_GNU_SOURCE -O2 $(WARN) -o $@ $< -lfuse3
+	$(Q)$(CC) -std=gnu23 -D_GNU_SOURCE -O2 $(WARN) -o $@ $< -lfuse3
 
 tests: $(TESTS) ## build every C test program
 	@:
@@ -367,7 +375,7 @@ chaos: all ## every plan of weir chaos: 300 faults or more, and no anomaly; T= p
 chaos-mutants: all ## brokers that lose, duplicate and tear: weir chaos must catch each; BUG= picks some
 	@tests/chaos/mutants.sh $(BUG)
 fuzz fuzz-save: ## libFuzzer, F=name of a target, S=seconds for each; fuzz-save adds to the seeds
-	@$(MAKE) BUILD=fuzz CC=clang fuzzers
+	@$(MAKE) BUILD=fuzz CC=clang-22 fuzzers
 	@tests/lib/run_fuzz.sh build/fuzz/tests/fuzz "$(F)" "$(or $(S),30)" $(findstring save,$@)
 fuzz-replay: $(FUZZERS) ## each fuzz target on its seeds in tests/fuzz/seeds
 	@$(run) $(JOBS) $^

@@ -27,7 +27,7 @@ struct source {
 };
 
 static void *must_alloc(size_t n);
-static _Noreturn void fail(const struct source *, const char *fmt, ...)
+[[noreturn]] static void fail(const struct source *, const char *fmt, ...)
 	__attribute__((format(printf, 2, 3)));
 static bool next_line(struct source *);
 static const char *take(struct source *, const char *what);
@@ -406,7 +406,7 @@ static void *must_alloc(size_t n)
 	return p;
 }
 
-static _Noreturn void fail(const struct source *s, const char *fmt, ...)
+[[noreturn]] static void fail(const struct source *s, const char *fmt, ...)
 {
 	va_list args;
 

@@ -3,7 +3,6 @@
  * kgen is a host tool: one process, one pass, no frees; it exits 1 with `file:line: reason` at the
  * first thing it does not understand.  Language: see proto/README.md. */
 #pragma once
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -39,7 +39,8 @@ read_busy_seconds() {
 began=$(date +%s) busy_before=$(read_busy_seconds)
 [ "$steps" = quick ] || clients=clients
 case " $steps " in *" hosts "*) hosts=hosts ;; *) hosts= ;; esac
-sh deploy/setup.sh build test $clients $hosts || exit 1
+sh deploy/setup.sh build test $clients $hosts && sh tests/lib/venv.sh || exit 1
+export PATH="$PWD/build/venv/bin:$PATH"
 
 # These limits only end tests that hang: sanitizers and a busy machine each cost a large factor.
 export TEST_SECONDS=600 TEST_TIMEOUT=1800
@@ -83,7 +84,7 @@ run_part() {
 make="make -j$(nproc)"
 asan="$make BUILD=asanubsan"
 # The clang build is the ThreadSanitizer's, so one build serves two checks.
-tsan="$make BUILD=tsan CC=clang"
+tsan="$make BUILD=tsan CC=clang-22"
 # ThreadSanitizer needs the address layout that setarch -R gives on kernels with many random bits.
 ! setarch -R true 2>/dev/null || tsan="setarch -R $tsan"
 
@@ -104,7 +105,7 @@ run_static_checks() {
 	run_part lint,quick lint $make lint
 	run_part lint,quick mutants-apply tests/sim/mutants/mutants.sh --check
 	run_part lint,quick chaos-mutants-apply tests/chaos/mutants.sh --check
-	run_part clang clang-tests $make CC=clang test-syntax
+	run_part clang clang-tests $make CC=clang-22 test-syntax
 	run_part sim sim-chance $make sim-chance
 }
 

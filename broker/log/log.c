@@ -5,7 +5,7 @@
 #include "common/base/crc32c.h"
 
 /* An idle partition costs at most 4 KiB, of which this is the smaller part, and no descriptor. */
-_Static_assert(sizeof(struct plog) + sizeof(struct segment) <= 896, "struct plog has grown");
+static_assert(sizeof(struct plog) + sizeof(struct segment) <= 896, "struct plog has grown");
 
 static enum err sync_rest(struct plog *);
 

@@ -8,6 +8,7 @@
  * others can be rebuilt from it. */
 #include "broker/log/segment.h"
 #include "common/base/log.h"
+#include <stdckdint.h>
 #include <stdio.h>
 
 static enum err open_index(const struct segment_home *, struct segment *, enum index_kind,
@@ -35,8 +36,8 @@ bool segment_name(const char *name, int64_t *base, const char **suffix)
 	int64_t v = 0;
 
 	for (int i = 0; i < 20; i++) {
-		if (name[i] < '0' || name[i] > '9' || __builtin_mul_overflow(v, 10, &v) ||
-		    __builtin_add_overflow(v, name[i] - '0', &v))
+		if (name[i] < '0' || name[i] > '9' || ckd_mul(&v, v, 10) ||
+		    ckd_add(&v, v, name[i] - '0'))
 			return false;
 	}
 	if (name[20] != '.')

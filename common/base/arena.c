@@ -18,7 +18,7 @@
 struct arena_chunk {
 	struct arena_chunk *next;
 	size_t n, cap;
-	_Alignas(16) uint8_t at[];
+	alignas(16) uint8_t at[];
 };
 
 /* Most requests (a Heartbeat, a Metadata for one topic) fit the first figure; the second bounds

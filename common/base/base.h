@@ -7,7 +7,6 @@
  *   out of memory      mem_alloc aborts: whatever grows has a maximum and is admitted by bytes
  */
 #pragma once
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -23,7 +23,7 @@ struct bufpool {
 	_Atomic size_t live_bytes;
 };
 
-static _Thread_local const char me;
+static thread_local const char me;
 
 static uint32_t class_of(size_t cap);
 static uint32_t class_cap(uint32_t size_class);

@@ -3,7 +3,6 @@
  * The functions also work when no descriptor is left.  They are cheap enough for an event loop,
  * unlike a listing of /proc/self/fd. */
 #pragma once
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Exact from Linux 6.2 on; before that, or without /proc, the estimate. */

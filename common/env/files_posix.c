@@ -112,7 +112,7 @@ struct close_job {
 	struct job job;
 	struct file *file;
 };
-static _Thread_local const struct deferred_closes *deferred;
+static thread_local const struct deferred_closes *deferred;
 
 void files_defer_closes(const struct deferred_closes *d)
 {

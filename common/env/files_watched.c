@@ -17,7 +17,7 @@ struct disk_calls {               /* of one thread, which alone writes them */
 	_Atomic int64_t bytes, n_syncs;
 };
 struct thread_calls {
-	_Alignas(CACHE_LINE) struct disk_calls on[DISKS_MAX + 1];
+	alignas(CACHE_LINE) struct disk_calls on[DISKS_MAX + 1];
 };
 
 static struct {
@@ -28,7 +28,7 @@ static struct {
 	_Atomic int64_t now_ms;
 	struct thread_calls thread[THREADS_MAX + 1];
 } watch;
-static _Thread_local struct thread_calls *own;
+static thread_local struct thread_calls *own;
 
 static int64_t load_number(_Atomic int64_t *at)
 {

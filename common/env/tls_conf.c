@@ -137,7 +137,7 @@ static const struct conf_row rows[] = {
 	  .doc = "let the kernel encrypt outgoing data where it can (kTLS), so that fetches use "
 		 "sendfile" },
 };
-_Static_assert(ARRAY_LEN(rows) == TLS_CONF_ROWS, "callers size their arrays by it");
+static_assert(ARRAY_LEN(rows) == TLS_CONF_ROWS, "callers size their arrays by it");
 
 int tls_conf_rows(struct conf_row out[TLS_CONF_ROWS], size_t at)
 {

@@ -79,8 +79,8 @@ void image_put(struct image *im)
 	mem_free(im);
 }
 
-_Static_assert(offsetof(struct image, refs) == 0 && offsetof(struct image_broker, refs) == 0,
-	       "copy_after_refs skips the first member");
+static_assert(offsetof(struct image, refs) == 0 && offsetof(struct image_broker, refs) == 0,
+	      "copy_after_refs skips the first member");
 
 /* Other threads change the source's reference count meanwhile, so it must not be read. */
 static void copy_after_refs(void *to, const void *from, size_t size)

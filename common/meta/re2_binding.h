@@ -1,6 +1,5 @@
 /* re2_binding.h - the part of the C++ library RE2 that topic_pattern.c needs, callable from C. */
 #pragma once
-#include <stdbool.h>
 #include <stddef.h>
 
 struct re2_regex;

@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 enum { SHORT_BYTES = 256, CACHED_US = 500000 };
-_Static_assert(COPY_SPAN_MAX + FILE_BUFFERED_MAX <= STAGE_BYTES, "a short span must fit the stage");
+static_assert(COPY_SPAN_MAX + FILE_BUFFERED_MAX <= STAGE_BYTES, "a short span must fit the stage");
 
 struct span_load {
 	struct job job;

@@ -25,7 +25,7 @@ static struct {
 	int64_t n_queued, n_written, n_dropped; /* lines */
 	bool is_behind;                         /* a wait has timed out, and lines remain */
 } state;
-static _Thread_local int64_t window_end_us, wait_left_us;
+static thread_local int64_t window_end_us, wait_left_us;
 
 static int64_t get_mono_us(void)
 {

@@ -37,9 +37,7 @@ static void add_fault(struct trial *t, struct fault f)
 	switch (f.code) {
 	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
 	case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-	case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-		t->lacks_root = true;
-		__attribute__((fallthrough));
+	case X509_V_ERR_UNABLE_TO_VERIFY_LEAF_SIGNATURE: t->lacks_root = true; [[fallthrough]];
 	case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
 	case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
 	case X509_V_ERR_CERT_SIGNATURE_FAILURE:

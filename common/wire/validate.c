@@ -11,6 +11,7 @@
  */
 #include "common/wire/validate.h"
 
+#include <stdckdint.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -354,7 +355,7 @@ static bool is_far_off(const struct validate_rules *rules, int64_t timestamp_ms,
 {
 	int64_t apart;
 
-	if (__builtin_sub_overflow(timestamp_ms, now_ms, &apart))
+	if (ckd_sub(&apart, timestamp_ms, now_ms))
 		return true;
 	return apart > rules->after_max_ms || apart < -rules->before_max_ms;
 }

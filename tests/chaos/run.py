@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """run.py [PLAN...] - `make chaos`: runs every built-in plan of `weir chaos`, or those that are named.
 
 Every run must pass, the two lossy plans must show their loss, and a run of all plans must inject at

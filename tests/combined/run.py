@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs seeded sequences of operations against two real clusters, and shrinks those that fail."""
 import argparse
 import collections

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Unit tests of the model and the shrinker."""
 import os
 import sys

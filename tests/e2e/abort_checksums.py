@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """abort_checksums.py - a damaged .txnindex is rebuilt by a start or a compaction, and costs no record."""
 import os
 import signal

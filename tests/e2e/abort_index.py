@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """abort_index.py - read_committed stays right after a kill in the middle of an update of a .txnindex.
 
 Each test kills the broker, and then changes its files as the first steps of the update would have."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """No user gains a right, a name or a password as a side effect of a mirror or the trash."""
 import contextlib
 from pathlib import Path

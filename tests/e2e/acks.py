@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """acks.py - what each acks level and min.insync.replicas promise, told with real processes."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """admin.py - administration through Kafka's own APIs, asked of any broker."""
 import itertools
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """admin_requests.py - ACL calls by administrators of each kind, feature updates, log levels, and Kafka requests at a
 controller's port."""
 import os

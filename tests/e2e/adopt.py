@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """adopt.py - `weir storage adopt` on a metadata log that is written here, with what Kafka seldom leaves.  Directories
 of the real one: tests/interop/kafka_adopt.py."""
 import base64

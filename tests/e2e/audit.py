@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """audit.py - the events of the audit log, `weir audit`, undoing a reset, and disks that fail."""
 import contextlib
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """audit_tables.py - every API, control request and console route leaves an audit event if it changes something or is denied.
 
 The tables are read from the source, so a new row must be audited, or be listed here as one that changes nothing."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """backup.py - weir backup: a restored cluster reads like the original, whatever happened between or during the runs."""
 import fcntl
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """backup_history.py - the generations of a backup: none is deleted unasked, and --until takes offsets from the right one."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """backup_store.py - weir backup in object stores, and backups of tiered topics."""
 import contextlib
 import http.client

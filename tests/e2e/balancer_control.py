@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """balancer_control.py - the balancer on the active controller: modes, operators' commands, ACLs, failovers."""
 import os
 from pathlib import Path

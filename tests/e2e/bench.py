@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """bench.py - weir bench against real brokers: its counts, stalls, failovers, signals and guards.
 
 No test expects a rate, or an upper bound of a latency.  Runs end by --max-bytes or by a signal."""

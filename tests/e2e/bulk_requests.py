@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """bulk_requests.py - a request with thousands of entries neither ends a node nor deposes the active controller."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """chaos.py - brokers and the controller die, stand still and come back under load; nothing is lost."""
 import os
 import random

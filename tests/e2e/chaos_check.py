@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """chaos_check.py - `weir chaos check` on saved histories: verdicts, exit codes, JSON and the report."""
 import json
 import os

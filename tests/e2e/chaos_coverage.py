@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """chaos_coverage.py - `weir chaos run` passes only if all faults ran, all workloads recovered and health told the truth."""
 import json
 import os

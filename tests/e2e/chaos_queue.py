@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """chaos_queue.py - the queue workload of `weir chaos run`: under kills, and where it cannot run."""
 import os
 import re

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """chaos_run.py - `weir chaos run`: on its own cluster, and with hooks on one that the test starts."""
 import contextlib
 import glob

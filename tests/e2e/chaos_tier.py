@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """chaos_tier.py - `weir chaos run` with tiered topics."""
 import json
 import os

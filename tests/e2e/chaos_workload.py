@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """chaos_workload.py - the clients of `weir chaos run` do what their names say, and leave nothing."""
 import collections
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """churn.py - topics and configs change under load, and there are many of them."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli.py - the weir command: what it prints, what it answers to mistakes, how it drives processes."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_balancer.py - weir balancer, and weir replicas rebalance --by-load."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_changes.py - what the weir command changes: where replicas lie, who leads, what an unclean
 election would cost; and how fast it answers about a large topic."""
 import json

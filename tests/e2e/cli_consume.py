@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_consume.py - `weir topics consume`: ranges, formats, transactions and groups."""
 import fcntl
 import json

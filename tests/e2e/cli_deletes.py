@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_deletes.py - units in configs, and what `weir` says and asks before a change deletes records."""
 import os
 import subprocess

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_files.py - `weir` shows and restores all that a file holds: exported offsets, dumped records."""
 from pathlib import Path
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_mirror.py - the commands of `weir mirror`, their reports and their refusals.  `reverse` is in mirror_reverse.py."""
 import contextlib
 import os

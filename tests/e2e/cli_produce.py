@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_produce.py - `weir topics produce`, checked with kcat and librdkafka's Python client."""
 import ctypes
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_routes.py - how `weir` reaches brokers that have two listeners, and copes with brokers that are down."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_schemas.py - `weir topics consume` and `produce` with a schema registry."""
 import base64
 import json

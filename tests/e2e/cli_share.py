@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_share.py - `weir topics consume --share`: limits, acknowledgements, slow readers and failures."""
 import os
 import signal

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_skipped_records.py - `weir topics consume` and `groups import` skip no record without saying so."""
 import os
 import select

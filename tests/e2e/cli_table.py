@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_table.py - what holds for every command of the table: an answer as JSON has the shape that its
 help documents, a dry run changes nothing, what destroys asks first.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_terminal.py - names that clients choose cannot control the operator's terminal."""
 import json
 import os

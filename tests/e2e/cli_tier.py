@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cli_tier.py - weir tier status, verify and restore, and weir local up --tiered."""
 import concurrent.futures
 import contextlib

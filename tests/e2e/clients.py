@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """clients.py - clients that others wrote work unmodified: kcat, librdkafka and kafka-python."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """clients_list.py - `weir clients list` shows every connection of every broker and shard."""
 import csv
 import io

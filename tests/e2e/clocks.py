@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """clocks.py - no record is lost to one node's wrong clock, or to the broker with the strictest file."""
 import glob
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cluster_restart.py - weir cluster restart and weir node list.  Upgrades are in tests/upgrade/18147f7f/one_command.py."""
 import os
 import pathlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """compacted_losses.py - after an unclean election, all replicas of a compacted topic get the leader's table."""
 import json
 import os

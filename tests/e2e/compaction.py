@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """compaction.py - a table kept in a log: each key's last value stays, whatever is killed meanwhile, and Kafka's own
 tool accepts every file."""
 import glob

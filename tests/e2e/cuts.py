@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cuts.py - the network between nodes is cut, one way or both; nothing acknowledged is lost, and after
 healing all is whole again.
 

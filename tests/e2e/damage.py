@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """damage.py - files torn, flipped, cut and mixed up while a node is down: it recovers, refetches, or
 refuses with one clear sentence."""
 import glob

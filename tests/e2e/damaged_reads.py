@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """damaged_reads.py - a read that meets damaged bytes gets none of them, and causes their repair."""
 import contextlib
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """damaged_state.py - damage that leaves a replica's small files readable, or that no batch's CRC covers,
 changes no record and does not spread to other replicas or to the object store."""
 import os

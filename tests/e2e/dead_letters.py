@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """dead_letters.py - records that a share group gives up reach its dead-letter topic, whatever is in the way."""
 import os
 

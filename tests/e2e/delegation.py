@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """delegation.py - who has a delegation token is its owner until it ends; who may make, see, renew and end one."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """disks.py - full, read-only and failing disks: errors for clients, never a crash, and a way back."""
 import contextlib
 import fcntl

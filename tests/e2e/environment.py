@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """environment.py - config providers, KAFKA_* variables, CPU affinity, and the image's command outside a container."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """every_command.py - every command that uses a cluster works, or says why not, under five adverse conditions.
 
 The rows are in lib/command_table.py.  ROWS=REGEX runs only the matching rows, and prints their output.

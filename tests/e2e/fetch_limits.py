@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """fetch_limits.py - byte limits of Fetch responses, and responses that do not depend on the number of shards.
 
 SEED=7 runs the comparison of 1, 2 and 8 shards with other records and requests.

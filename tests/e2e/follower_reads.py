@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """follower_reads.py - with replica.selector.class, consumers read from a replica in their own rack (KIP-392)."""
 from lib.clients import producer, send_ok
 from lib.cluster import Cluster, expect, expect_eq, main, require_tools, test, wait_for

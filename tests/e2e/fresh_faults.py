@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """fresh_faults.py - commands neither count on a node that hung just before them, nor report a change that it undid."""
 import os
 import subprocess

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """full_disks.py - the reserve of a full disk, and file systems that refuse more than appends."""
 import contextlib
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """gone.py - directories and files that somebody takes away under programs that run, or between two runs:
 nothing is begun anew in their place, and what was acknowledged is there when they are back."""
 import glob

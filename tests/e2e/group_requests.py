@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """group_requests.py - responses about groups and offsets that must equal Kafka's, on one broker."""
 import os
 import struct

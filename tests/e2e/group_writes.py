@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """group_writes.py - a group coordinator confirms only committed state, repeats the writes that failed, and lets no
 group's size fail the writes of another."""
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """groups.py - consumer groups as applications use them: they share the work, go on where they stopped, and
 survive their coordinator."""
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """groups_cleanup.py - `weir groups delete-offsets` and `remove-member`; many groups on few connections."""
 import os
 import subprocess

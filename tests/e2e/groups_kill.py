@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """groups_kill.py - consumers at work while all brokers are restarted, one after the other: no record is missed,
 none is read twice but for what was not committed, and nobody has to join again."""
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """health.py - what `weir cluster health` and `weir cluster check` say when something is wrong."""
 import os
 import resource

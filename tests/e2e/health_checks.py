@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """health_checks.py - the commands, the console and the metrics have the same checks, with the same results."""
 import os
 import re

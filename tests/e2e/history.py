@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """history.py - controllers come back with old metadata or none: brokers refuse them, delete nothing,
 and the command that health names repairs the cluster."""
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """hostile.py - bad input gets an error or a closed connection; never a crash, a leak or a stall of
 other clients.  Every test ends by producing and reading through an ordinary client."""
 import os

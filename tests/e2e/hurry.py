@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """hurry.py - somebody asks a program to stop, and asks again at once: it ends, and nothing crashes or is lost."""
 import os
 import signal

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """injected_faults.py - each network, disk and clock fault of `weir chaos` has its effect, by each
 method, and nothing outlives the testbed.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """inputs.py - values, client files and node files mean the same to every command and server."""
 import contextlib
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """isolation.py - a leader that is cut off from the cluster, but not from clients, turns them away.
 
 Every timeout of a client or a request is far above the bound of the wait for it, so only the broker

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_image.py - the paths and tools of Apache Kafka's image, as Testcontainers and compose files use them, outside a container."""
 import base64
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_options.py - options of Kafka that need a running broker to show their effect, and what a broker reports of them."""
 import contextlib
 import os

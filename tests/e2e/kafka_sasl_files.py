@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_sasl_files.py - a secured Kafka's files start unchanged and stay secure: SASL on the controller listener,
 a JAAS file, and GSSAPI beside PLAIN."""
 import contextlib

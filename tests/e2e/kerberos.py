@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """SASL GSSAPI against a real MIT KDC: clients, brokers, weir and mirrors."""
 import json
 import os
@@ -25,7 +25,7 @@ class Login:
         try:
             import gssapi
         except ImportError:
-            raise Skipped("python3-gssapi is not installed") from None
+            raise Skipped("the Python module gssapi is not installed") from None
         flags = [gssapi.RequirementFlag.mutual_authentication if is_mutual else gssapi.RequirementFlag.integrity]
         self.context = gssapi.SecurityContext(name=gssapi.Name(f"kafka@{host}", gssapi.NameType.hostbased_service), flags=flags)
         self.ticket, self.choice = self.context.step(), b"\1\0\0\0ANONYMOUS"

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """lag.py - how far behind groups are, as the brokers tell it; who is stuck, for whom a rebalance waits; offsets out
 to files and back."""
 import itertools

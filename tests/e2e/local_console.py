@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """local_console.py - the brokers of `weir local up` serve the console without a changed file."""
 import base64
 import http.client

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """logdirs.py - replicas move between the log directories of a broker (KIP-113)."""
 import contextlib
 import glob

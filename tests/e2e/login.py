@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """login.py - users made with `weir users` log in with clients that others wrote, and nobody else gets in."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """many.py - more partitions than file descriptors: each is written and read, changes its leader, and goes."""
 import contextlib
 import os

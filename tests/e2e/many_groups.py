@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """many_groups.py - work on many groups or partitions does not take a round trip or a timeout for each.
 
 The tests count round trips and batches instead of measuring time."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """metrics.py - what a broker says over HTTP: its metrics, read strictly, and its health."""
 import os
 import re

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A partition that is a mirror's copy: refusals, leader epochs, producer ids, the source's log start,
 truncation orders and sealing, between two Weir clusters."""
 import contextlib

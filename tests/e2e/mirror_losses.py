@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """mirror_losses.py - a mirror reports what the source has lost, and loses nothing itself because of the source."""
 import shutil
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """mirror_manager.py - topics, configs, offsets, ACLs and quotas follow the source, and switches survive kills."""
 import os
 import re

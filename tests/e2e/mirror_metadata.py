@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """mirror_metadata.py - a mirror in the metadata: its credentials, its ACLs, recovery, and other commands."""
 import base64
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A mirror of a source that takes only OAUTHBEARER, with tokens from an https endpoint."""
 import base64
 import json

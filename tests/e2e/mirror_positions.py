@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """mirror_positions.py - every kind of group keeps its place across a switch, and skips no record."""
 from lib import mirror
 from lib.cluster import expect_eq, main, test, wait_for

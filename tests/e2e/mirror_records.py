@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """mirror_records.py - a mirror's partitions follow whatever their source does, or stop and say why."""
 import re
 import time

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """mirror_reverse.py - `weir mirror reverse`: a planned swap, its undoing, and the rejoin after a failover."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A mirror of a source with TLS, SASL and ACLs."""
 import contextlib
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """mirror_verdicts.py - mirrors are judged against the source, and no command reports success for what it could not see."""
 import contextlib
 from collections.abc import Iterator

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`weir mirror verify`: it raises no false alarm, and finds damaged copies."""
 import contextlib
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """missing_dirs.py - log directories that are added, go missing, are read-only, and return."""
 import os
 import re

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """moved_replicas.py - no reassignment or cancel deletes the only copy of acknowledged records."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """namesakes.py - a topic is deleted and made again: what the first has left on the disks is never taken for the second's."""
 import glob
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """nextgen.py - consumer groups with group.protocol=consumer (KIP-848): nobody stops for a rebalance, a coordinator's
 death costs nothing, and clients of both protocols share a group while an application is upgraded."""
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """no_controller.py - metadata that only a controller has is never taken for absent while no controller responds.
 
 every_command.py runs each command once without a controller.  These tests add the states that its cluster lacks, and a

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """`weir node` without systemd: refusals, interruptions, removals and credentials.  tests/hosts has real hosts."""
 import json
 import os

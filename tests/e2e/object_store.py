@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """object_store.py - the stores' calls: on a directory, on real MinIO, and on mocks with faults and credentials."""
 import base64
 import hashlib

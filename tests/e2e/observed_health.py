@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """observed_health.py - brokers report what happens to writes, commits and their connections to each other."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """offsets.py - committed offsets belong to a topic id, the later commit wins, retention counts from when a group
 became empty, and the topics that hold this state refuse changes that would lose it."""
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """power.py - the power of all machines fails at once: with flush.ack=fsync nothing acknowledged is lost.
 
 All nodes lie on a file system of their own, which is shut down as it stands: what no sync has brought to

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Transactions keep their outcome when a log loses their marker, and only a retry counts as a duplicate."""
 import os
 import sys

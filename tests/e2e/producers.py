@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """producers.py - an idempotent producer that was silent goes on, whoever leads now and however that one came to its
 log.  It waits no longer than clients do for a new leader."""
 import os

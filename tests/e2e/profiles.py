@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """profiles.py - named profiles: which cluster a command goes to, and with whose credentials."""
 import json
 import os

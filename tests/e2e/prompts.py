@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """prompts.py - a confirmation does not apply to a state that arose while the prompt was waiting."""
 import os
 import socket

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """protocol.py - the exact word on each request: what is refused, with which error, and what is not touched by it."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """quorum.py - three controllers and three brokers: controllers die, stand still, lose their disks."""
 import json
 import os

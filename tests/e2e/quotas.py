@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """quotas.py - clients that use more than they may are held back, told so, and nobody else is."""
 import os
 import sys

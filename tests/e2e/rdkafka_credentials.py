@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """rdkafka_credentials.py - the commands that use librdkafka take the credentials of all others, and
 trust the same brokers."""
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """reassign.py - replicas move between brokers (KIP-455) while records are written and read."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """recover.py - controllers lose their disks for good; a new quorum begins from one disk, from the brokers, from a file."""
 import glob
 import json

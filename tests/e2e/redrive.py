@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """redrive.py - `weir topics redrive` commits a dead letter only after its record is written."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """resources.py - what a broker takes from its machine: request memory, page cache, syncs at a clean stop."""
 import ctypes
 import glob

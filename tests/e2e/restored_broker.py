@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """restored_broker.py - a broker comes back from a file-level backup; the other replicas keep what it lacks."""
 import glob
 import os

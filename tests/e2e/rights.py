@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """rights.py - ACLs with real processes and clients: what is refused, what is said of it, and the way out."""
 import json
 import os

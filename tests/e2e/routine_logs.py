@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """routine_logs.py - planned operations on a healthy cluster under load log no warning."""
 import os
 import re

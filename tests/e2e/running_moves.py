@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """running_moves.py - throttles hold up no writes, and commands tell a running move from a fault."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """sasl_sessions.py - long commands outlast their SASL sessions, and a strict SCRAM server is explained."""
 import contextlib
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """says.py - what the programs say to people who start them wrongly, or without the rest of a cluster."""
 import os
 import subprocess

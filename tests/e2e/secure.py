@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """secure.py - `weir local up --secure`: who has the administrator's file may do everything, nobody else gets in."""
 import os
 import stat

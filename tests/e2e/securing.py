@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """securing.py - TLS for the controllers of a running cluster, the first user, and what --check-config finds."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """self_healing.py - with balancer.mode=auto, a cluster under load needs no operator.
 
 Between the settings and the final checks, these tests only start and kill brokers, and observe.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """share_delivery.py - which records share consumers get, and get again: modes, locks, limits, and logs that change."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """share_failures.py - share consumers of three brokers, while leaders move, brokers are killed and disks are full."""
 import os
 import sys

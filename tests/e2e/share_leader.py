@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """share_leader.py - share partitions whose log is truncated, deleted or mirrored."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """share_members.py - the group coordinator's part of share groups, over the raw wire: membership, the initialization of
 share partitions, the requests of administrators, and the records in __consumer_offsets."""
 import contextlib

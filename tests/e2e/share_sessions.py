@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """share_sessions.py - ShareFetch and ShareAcknowledge: sessions, invalid requests, long polls, shards, ACLs, quotas."""
 import os
 import sys

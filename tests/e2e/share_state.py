@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """share_state.py - the share coordinator and __share_group_state, through the requests that brokers send."""
 import functools
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """share_tools.py - share groups as operators see them: `weir groups`, DescribeShareGroupOffsets, HTTP and metrics."""
 import os
 import sys

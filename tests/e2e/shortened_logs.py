@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """shortened_logs.py - no group skips the records that take the offsets of lost ones."""
 import os
 import sys

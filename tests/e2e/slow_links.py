@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """slow_links.py - a transfer that takes longer than a timeout finishes as long as its bytes flow."""
 import collections
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """slow_requests.py - `weir requests slow` names the cause of a delay."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """slow_syncs.py - on a slow disk, work on many partitions neither runs one sync at a time nor holds up other topics.
 
 The tests count syncs instead of measuring time."""

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """stale_broker.py - nothing takes the word of a deposed leader that has not noticed its cut.
 
 Broker 1 is the only unfenced broker when it is cut off, so it keeps serving and lists only itself.  Brokers 2 and 3

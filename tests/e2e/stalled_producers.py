@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """stalled_producers.py - librdkafka's send_offsets_to_transaction returns after its group coordinator has stopped."""
 import os
 import signal

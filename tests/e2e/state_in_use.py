@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """state_in_use.py - state that groups or producers may still need is not deleted by accident."""
 import os
 import sys

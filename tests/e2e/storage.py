@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """storage.py - who fills the disk, and what becomes of what rots there."""
 import os
 import random

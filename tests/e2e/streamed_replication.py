@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """streamed_replication.py - leaders stream small batches to their followers, and no client can."""
 import os
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """telemetry.py - client telemetry (KIP-714) over the raw wire: subscriptions, pushes, /metrics and `weir clients metrics`."""
 import gzip
 import os

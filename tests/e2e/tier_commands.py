@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tier_commands.py - commands that are older than tiered storage, on topics with remote records."""
 import json
 import subprocess

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tier_control.py - tiered storage's config rules, rights, health findings and metrics."""
 import os
 import pathlib

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Mirrors whose source or copy is tiered."""
 import os
 import shutil

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tier_reads.py - clients see the same in a tiered topic as in its untiered twin, and outlast a failing store."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tier_recover.py - weir quorum recover keeps the remote records, or says that it would not."""
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The replicas of a tiered partition: local retention, trims, new replicas, and leaders that lack records."""
 import contextlib
 import fcntl

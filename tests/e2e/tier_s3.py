@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tier_s3.py - brokers with an S3 store: kills of both, a restore from the bucket, and the options at a start."""
 import os
 import signal

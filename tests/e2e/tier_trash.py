@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Deleting, restoring and purging the records of a tiered topic."""
 import shutil
 from pathlib import Path

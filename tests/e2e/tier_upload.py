@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tier_upload.py - what leaders write to a directory store, and when they delete it."""
 import os
 import shutil

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tls.py - listeners with TLS: other people's clients, and certificates that are replaced under them."""
 import os
 import re

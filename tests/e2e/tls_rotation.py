@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Key stores, trust stores and revocation lists that change while a cluster runs, and their ciphers."""
 import os
 import socket

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tokens.py - OAUTHBEARER: who has a signed token of the right provider gets in until it ends, and nobody else."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """topic_configs.py - topic configs that Kafka has and Weir lacked, and those that only Weir has."""
 import functools
 from typing import Any

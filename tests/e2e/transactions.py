@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """transactions.py - all of a transaction or nothing, whoever dies in the middle."""
 import os
 import random

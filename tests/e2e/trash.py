@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """trash.py - what is deleted, trimmed, expired early or truncated can be restored, until its time is over or the disk runs short."""
 import base64
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """trims.py - trims are durable and cheap, leave the rest of the trash alone, and a purge names the files that stay."""
 import os
 import subprocess

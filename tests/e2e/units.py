@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """units.py - the shipped systemd units, without systemd: the broker runs in what their options leave of /proc and of
 the file system, and is killed there."""
 import os

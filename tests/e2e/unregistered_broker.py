@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """unregistered_broker.py - a broker without metadata does not keep clients waiting."""
 import os
 import socket

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """verdicts.py - no command reports success for a part of the cluster that it could not see."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """web.py - what the console asks of a broker: messages and actions, and who may have them."""
 import base64
 import os

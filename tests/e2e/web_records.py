@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """web_records.py - the routes that create a topic, and that produce, decode and search records."""
 import concurrent.futures
 import json

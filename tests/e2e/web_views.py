@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """web_views.py - the routes behind the console's views: their content, ACLs and bad parameters."""
 import base64
 import json

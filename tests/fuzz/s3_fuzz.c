@@ -18,7 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 	struct http_call call = { &mem, .status = 206, .body = input, .content_range = input };
 	struct store_conf conf = { .endpoint = input };
 	struct s3_location location;
-	struct access_key key;
+	struct access_key key = {};
 	struct s3_page page;
 	enum s3_retry retry;
 	int64_t start, size;

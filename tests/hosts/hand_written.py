@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Three hosts with the files of machines.md: set up with a released package, upgraded, stopped, and set up again with this one."""
 import json
 import re

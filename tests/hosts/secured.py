@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The life of the cluster of hosts.md, under a producer: every block of the page, power cuts, and a rolling restart."""
 import re
 import shlex

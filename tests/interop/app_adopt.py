@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_adopt.py - Weir takes over the directory of one Apache Kafka node.  kafka_adopt.py has whole clusters."""
 import os
 import shutil

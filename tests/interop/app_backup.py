@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_backup.py - backup, destroy the cluster, restore: Java consumer groups read exactly the records that they had not read."""
 import os
 import subprocess

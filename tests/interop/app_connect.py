@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_connect.py - a worker of Kafka Connect copies a file through a topic.  kafka_connect.py adds failures."""
 import os
 

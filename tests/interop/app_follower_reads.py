@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_follower_reads.py - consumers with client.rack, on the Java client and a recent librdkafka."""
 from apps.fetch import python
 from apps.story import main, test

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_java.py - an application on Apache Kafka's Java client, and Kafka's tools with each way to log in."""
 import os
 import subprocess

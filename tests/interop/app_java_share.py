@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_java_share.py - a share consumer on Apache Kafka's Java client, with every type of acknowledgement."""
 import os
 import subprocess

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_kafka_python.py - an application on kafka-python."""
 from apps.fetch import python
 from apps.story import application, main

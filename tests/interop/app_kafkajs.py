@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_kafkajs.py - an application on KafkaJS."""
 from apps.fetch import node
 from apps.story import application, main

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_mirror_maker.py - Weir beside Apache Kafka: MirrorMaker 2 in both directions, a mirror, and `weir` pointed at Kafka."""
 import re
 import subprocess
@@ -8,7 +8,7 @@ from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
 from apps.fetch import java
-from apps.jvm import EXAMPLES, LOG4J, Program, properties
+from apps.jvm import LOG4J, VERSION, Program, properties
 from apps.kafka_server import SMALL_JVM, KafkaServer
 from apps.story import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib import mirror
@@ -31,8 +31,8 @@ TOO_SLOW = re.compile("timed out|responds in time|no broker responds")
 
 class MirrorMaker(Program):
     # Like the examples, connect-mirror is published later than the servers.
-    java = [*java(f"mirror-{EXAMPLES}", f"org.apache.kafka:connect-mirror:{EXAMPLES}",
-                  f"org.apache.kafka:connect-runtime:{EXAMPLES}", *LOG4J), *SMALL_JVM]
+    java = [*java(f"mirror-{VERSION}", f"org.apache.kafka:connect-mirror:{VERSION}",
+                  f"org.apache.kafka:connect-runtime:{VERSION}", *LOG4J), *SMALL_JVM]
 
     def __init__(self, c: Cluster) -> None:
         options: dict[str, Any] = {

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_options.py - the list against which the unit tests check Weir's options is the one in Kafka's jars.
 
 After a change of Kafka's version, GOLDEN=update writes the list anew; `make unit T=kafka_options` then names the options

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_schemas.py - random schemas and values pass between confluent-kafka's serializers and `weir`, in both directions.
 
 SEED= is the first seed, and SEEDS= the number of schemas per format.  apps/schemas has the generators.

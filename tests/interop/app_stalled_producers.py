@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_stalled_producers.py - e2e/stalled_producers.py with a recent librdkafka: Debian 12's does not hang there."""
 import subprocess
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_streams.py - Kafka Streams' word count, exactly once.  kafka_streams.py adds failures."""
 from apps.story import Cluster, expect_eq, main, test
 from kafka_streams import WORDS, Count

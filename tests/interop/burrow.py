@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """burrow.py - Burrow, which reads __consumer_offsets itself, sees the lag that `weir groups lag` tells."""
 import json
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """exactly_once.py - consume, transform, produce through 100 kills: librdkafka, franz-go, Java and Streams side by side.
 
 A mover reads the topic `in`, puts a plus before each number, and writes it to the topic that has its own name, as its

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """franz_go.py - franz-go's own tests of groups, share groups and transactions: chains of members that come and go
 while they copy a topic, at whose end there must be the same."""
 import os

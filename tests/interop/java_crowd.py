@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """java_crowd.py - nobody waits for ever: many transactional producers of the Java client while nodes are killed.
 
 A transaction that hangs is rare.  Among forty producers every kill meets one at each of its steps.

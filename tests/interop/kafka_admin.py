@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_admin.py - Kafka's own administration tools, each verb of each, against a Weir cluster."""
 import glob
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_adopt.py - Apache Kafka's brokers write their directories and end; Weir goes on with them."""
 import glob
 import hashlib

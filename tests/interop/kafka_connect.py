@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_connect.py - two workers of Kafka Connect copy a file into a topic and the topic into a file."""
 import json
 import os
@@ -6,7 +6,7 @@ import urllib.error
 import urllib.request
 
 from apps.fetch import java
-from apps.jvm import EXAMPLES, LOG4J, Program, kill_each_broker, properties
+from apps.jvm import LOG4J, VERSION, Program, kill_each_broker, properties
 from apps.kafka_server import SMALL_JVM
 from apps.story import Cluster, expect, expect_eq, free_base_port, main, test, wait_for
 
@@ -15,7 +15,7 @@ STRINGS = "org.apache.kafka.connect.storage.StringConverter"
 
 class Worker(Program):
     # The file connectors load in no later runtime than their own.
-    java = java(f"connect-{EXAMPLES}", *(f"org.apache.kafka:{a}:{EXAMPLES}" for a in ("connect-runtime", "connect-file")), *LOG4J) + SMALL_JVM
+    java = java(f"connect-{VERSION}", *(f"org.apache.kafka:{a}:{VERSION}" for a in ("connect-runtime", "connect-file")), *LOG4J) + SMALL_JVM
 
     def __init__(self, c, port, **options):
         topics = {f"{t}_storage_topic": f"connect-{t}" for t in ("offset", "config", "status")}

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_console.py - Kafka's console consumer in a group of either protocol, as Kafka's own tools describe it."""
 import json
 import re

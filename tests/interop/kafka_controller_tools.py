@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_controller_tools.py - Kafka's tools with --bootstrap-controller, for features, and for log levels."""
 import contextlib
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_copier.py - Kafka's TransactionalMessageCopier, through kills of brokers and of itself: each record once, in order."""
 from apps.jvm import Program, kill_each_broker
 from apps.story import Cluster, expect_eq, main, test, wait_for

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_mirror_kerberos.py - Java clients log in with GSSAPI, and a Kerberos-only Apache Kafka is mirrored and promoted."""
 import os
 import subprocess

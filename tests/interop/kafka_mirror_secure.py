@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_mirror_secure.py - a mirror of Apache Kafka with SASL_SSL, ACLs, short sessions and a fetch quota."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_share.py - Kafka's console, verifiable and performance share consumers, and kafka-share-groups.sh."""
 import collections
 import datetime

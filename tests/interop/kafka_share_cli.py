@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_share_cli.py - `weir topics consume --share` and the queue workload of `weir chaos`, pointed at Apache Kafka."""
 from apps.kafka_server import KafkaServer
 from apps.story import Cluster, expect, main, test

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_shell.py - weir called as kafka-topics.sh and its kin prints what Kafka's own tools print, byte for
 byte: each command is run by both against the same cluster."""
 import json

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_streams.py - Kafka Streams' own word count while brokers and an instance are killed."""
 import struct
 from collections import defaultdict

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_telemetry.py - kafka-client-metrics.sh manages a subscription, and Java and librdkafka clients push their metrics."""
 import contextlib
 import re

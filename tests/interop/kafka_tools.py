@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """kafka_tools.py - Kafka's own command-line tools against a Weir cluster, and its dump tool over every file
 that Weir wrote."""
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Stores made by Java's keytool serve a broker and `weir`, and Kafka's kafka-configs rotates them."""
 import os
 import subprocess

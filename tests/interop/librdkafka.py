@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """librdkafka.py - librdkafka's own test suite, one process per test, with both protocols of consumer groups
 and with share groups.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tier_stores.py - tiered storage on MinIO and SeaweedFS: Java and librdkafka read 90 MB through kills and after a restore."""
 from apps.jvm import run
 from lib.clients import producer

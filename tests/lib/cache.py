@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The cache that all checkouts share: ${XDG_CACHE_HOME:-~/.cache}/weir/AREA/ENTRY.
 
   cache.py path AREA    print the area's folder

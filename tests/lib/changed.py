@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """changed.py [--list] [COMMIT]: runs the steps of tests/run.sh that the changes since COMMIT can affect.
 
 Uncommitted and untracked files count.  The default COMMIT is where this branch left its upstream, or else main.

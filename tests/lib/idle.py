@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """idle.py FILE COMMAND...: while FILE exists, the command gets only CPU time that nothing else wants.
 
 With autogroups the kernel divides the CPU among sessions first, and every server of a test is a session.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests the scripts that select, isolate and schedule tests, and their cache."""
 import contextlib
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cycles.py OBJDIR TABLES [-v]: no call cycle has more than MAX_FILES files.
 
 A file calls another if its object uses a symbol that the other object defines.  Files in a cycle

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """draw_order.py FILE...: reports C expressions that draw two random numbers in no defined order.
 
 C does not order the evaluation of arguments, operands and initializers, so a seed would run

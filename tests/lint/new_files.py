@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs ruff, mypy, shellcheck, ESLint and clang-tidy on every file that exempt.txt does not list.
 
   new_files.py                          check the tree; run it from the top, after `make gen`
@@ -19,9 +19,9 @@ from stamps import cache, run_command
 HERE = Path(__file__).resolve().parent
 EXEMPT = Path("tests/lint/exempt.txt")
 EXEMPT_MAX = 1559  # lower it when entries go; never raise it
-RUFF_VERSION = "0.17.8"  # Debian 12 has no ruff, and its rules change between versions
-# Debian's ESLint 6 cannot parse `?.` or `??`.  Version 9 is the last for Debian 12's Node.
-ESLINT_PACKAGES = ("eslint@9.39.1", "globals@14.0.0")
+RUFF_VERSION = "0.17.9"  # Debian 12 has no ruff, and its rules change between versions
+ESLINT_PACKAGES = ("eslint@10.17.0", "@eslint/js@10.0.1", "globals@17.16.0")
+NODE_MAJOR = 26
 LANGUAGES = {".py": "python", ".sh": "shell", ".c": "c", ".h": "c", ".js": "js", ".mjs": "js", ".cjs": "js"}
 
 
@@ -105,21 +105,23 @@ def run_shellcheck(files):
 
 
 def run_eslint(files):
-    modules = fetch_tool("-".join(ESLINT_PACKAGES), [find_program("npm"), "install", "--ignore-scripts", "--no-audit",
-                                                     "--fetch-retries=1", *ESLINT_PACKAGES, "--prefix"]) / "node_modules"
+    if int(re.search(rb"\d+", stamps.read_version(find_program("node")))[0]) < NODE_MAJOR:
+        raise Unavailable(f"Node.js {NODE_MAJOR} is not installed")
+    install = [find_program("npm"), "install", "--ignore-scripts", "--no-audit", "--fetch-retries=1", *ESLINT_PACKAGES, "--prefix"]
+    modules = fetch_tool("-".join(ESLINT_PACKAGES).replace("/", "-"), install) / "node_modules"
     return run_command(["env", f"NODE_PATH={modules}", find_program("node"), modules / "eslint/bin/eslint.js",
                         "--max-warnings=0", "--config", HERE / "eslint.config.cjs", *files])
 
 
 def run_clang_tidy(files):
-    tidy = [find_program(os.environ.get("CLANG_TIDY", "clang-tidy")), "--quiet",
+    tidy = [find_program(os.environ.get("CLANG_TIDY", "clang-tidy-22")), "--quiet",
             f"--config-file={HERE}/.clang-tidy"]
-    flags = ["-xc", "-std=gnu11", *stamps.CPPFLAGS]
+    flags = ["-xc", "-std=gnu23", *stamps.CPPFLAGS]
     settings = stamps.read_version(tidy[0]) + (HERE / ".clang-tidy").read_bytes()
 
     def check_file(file):
         # A second stamp, of the preprocessed text, outlasts edited comments and newly installed headers.
-        done = subprocess.run(["cc", "-E", "-dD", *flags, file], capture_output=True)
+        done = subprocess.run([*stamps.COMPILER, "-E", "-dD", *flags, file], capture_output=True)
         if done.returncode:
             return f"{done.stderr.decode(errors='replace')}{file}: cannot be preprocessed\n"
         stamp = cache.open_area("clang-tidy") / hashlib.sha256(settings + file.read_bytes() + done.stdout).hexdigest()

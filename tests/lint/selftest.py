@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Runs the lint scripts on small trees with known faults: a linter that finds nothing is no use."""
 import os
 import shutil

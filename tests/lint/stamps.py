@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Static checks of C files, skipped for files that have passed with the same inputs.
 
   stamps.py format FILE...    clang-format would change nothing
@@ -27,6 +27,8 @@ sys.path.append(str(HERE.parent / "lib"))
 import cache
 
 JOBS = len(os.sched_getaffinity(0))
+COMPILER = shlex.split(os.environ.get("CC") or subprocess.check_output(
+    ["sh", Path(__file__).resolve().parents[2] / "deploy/compiler.sh"], text=True))
 CPPFLAGS = shlex.split(os.environ.get("CPPFLAGS", "-D_GNU_SOURCE -I. -Ibuild/gen"))
 INCLUDE_PATH = [flag[2:] for flag in CPPFLAGS if flag.startswith("-I") and not flag.startswith("-I/usr/include")]
 INCLUDE = re.compile(rb'#[ \t]*include[ \t]*(?:["<]([^">\n]+)|[A-Za-z_])')
@@ -111,9 +113,8 @@ def check_format(files):
 
 def describe_compiler(*flags):
     """Returns the command that checks syntax, and its settings for a stamp."""
-    compiler = shlex.split(os.environ.get("CC", "cc"))
-    command = [*compiler, "-std=gnu11", *CPPFLAGS, *flags, "-fsyntax-only", "-xc"]
-    return command, (command, read_version(*compiler), hash_system_headers())
+    command = [*COMPILER, "-std=gnu23", *CPPFLAGS, *flags, "-fsyntax-only", "-xc"]
+    return command, (command, read_version(*COMPILER), hash_system_headers())
 
 
 def check_headers(files):

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """wrap.py FILE.h...: brings lines of headers under 100 columns and touches no other line.
 
 Headers keep their hand-made columns, so clang-format leaves them alone.  A comment behind a long

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """console.py - /console in a real browser.  SHOTS=DIR keeps pictures of it."""
 import contextlib
 import functools

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """deb.py - Weir's package under Debian's own apt and dpkg: what it brings, what an upgrade leaves alone, what a removal
 leaves behind.  In a machine of its own: tests/pages/machine.py."""
 import glob

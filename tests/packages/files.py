@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """files.py - the files for containers: their nodes would start, and what belongs together does."""
 import os
 import re

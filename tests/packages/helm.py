@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """helm.py - installs the chart on a real control plane, and runs its pods as processes.  The tests share one release."""
 import base64
 import functools

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """image.py - the container image is built, and the nodes of compose.yml and of deploy/kubernetes run in it: each with a
 network address and a volume of its own, as the image's user, on a root that is read-only.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """monitor.py - what deploy/prometheus and deploy/grafana ask for is there, in the samples of a live cluster and in the
 answers of a real Prometheus; and so is what the dashboards ask for that people bring along from Kafka.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """version.py - everything that states Weir's version agrees with common/base/version.h, and
 `weir version --deps` names the libraries that the programs link."""
 import gzip

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """lint.py - what pages say of files, functions, options and commands is so.  Prints `pages FILE -: text`, for
 tests/lint/run.sh; B is the folder of the programs."""
 import glob

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """machine.py - inside namespaces of its own: a machine to be installed on.  Runs the script from stdin.
 
 What is written to /etc, /usr and /var is gone afterwards, /usr/local is empty, loopback is the only network; sudo and

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """run.py [PAGE...] - types every command of the pages, in their order, and expects exit code 0 or what the
 comment behind it says (`# exit code 1: ...`).  markdown.py has the kinds of blocks.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """systemctl.py - as much of systemd as the units of deploy/systemd need, where there is none: the user, the
 directories, the check before the start, and the word of the process that it is ready (Type=notify)."""
 import fnmatch

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app.py - keyed records from many producers to many partitions, while consumers follow: `make perf-app`.
 
 Four systems take turns: this Weir with its defaults, commit 18147f7f, a tuned Kafka, and the floor

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """app_test.py - the search, the verdicts and the chart of app.py, on scripted figures."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """balance.py - produce latency at rest, during the balancer's moves, and during the same moves without a throttle.
 
     make perf-balance

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """compact.py - what compaction costs: `make perf-compact`.
 
     tests/perf/compact.py [--records N] [--rounds 5] [--only speed|latency] [--peer defaults|tuned|weir]...

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """coord_kill.py - how long a group waits when its coordinator is killed.
 
     tests/perf/coord_kill.py [--kills N]

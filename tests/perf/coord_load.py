@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """coord_load.py - how long a coordinator takes to read its groups back.
 
     tests/perf/coord_load.py [--offsets N]... [--times N]

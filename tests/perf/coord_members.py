@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """coord_members.py - what groups at rest cost their coordinator.
 
     tests/perf/coord_members.py [--groups N] [--members N] [--seconds N] [--only classic|floor|consumer]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """cpu.py - where the brokers' CPU time goes under `weir bench produce`: `make perf-cpu`.
 
 Samples the three brokers with perf, and attributes each sample to its system call or to user space. Needs perf and root.

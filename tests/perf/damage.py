@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """damage.py - what verified reads cost, and how long a repair blocks a consumer: `make perf-damage`.
 
     tests/perf/damage.py [--rounds 5] [--mb 256] [--only reads|repair]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """failover.py - how long clients wait when a broker or a controller goes, again and again.
 
     tests/perf/failover.py [--kills N] [--story leader|follower|shutdown|pause|stall|busy|controller|create]...

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """groups.py - consumer groups beside Apache Kafka, with the Java client, librdkafka and franz-go.
 
 Measures one offset commit, and the time from a member's join, leave or death until every partition has one owner again

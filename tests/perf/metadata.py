@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """metadata.py - what one more metadata change costs among few and among many: `make perf-metadata`.
 
 Two clusters of one broker and one controller take turns; one has a hundred times the rows of the other. The figure is the

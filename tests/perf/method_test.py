@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """method_test.py - the method of comparison, on scripted rounds."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """metrics.py - what it costs to be watched: `make perf-metrics`.
 
     tests/perf/metrics.py [--partitions N] [--groups N] [--seconds S]

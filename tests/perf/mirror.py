@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """mirror.py - Weir's mirroring beside MirrorMaker 2, in one run: `make perf-mirror`.
 
 Both copy topics of six partitions from the same three-node Apache Kafka to the same three-broker Weir.
@@ -32,7 +32,7 @@ from method import WEIR, Figures, Plan, Result, Row, compare
 from peers import PROMPT_DELETION, Kafka, Peer, Weir, run_peers, wait_until_quiet
 
 MIRROR_MAKER = "MirrorMaker 2"
-MIRROR_MAKER_VERSION = "4.3.1"    # connect-mirror is published later than the servers
+MIRROR_MAKER_VERSION = "4.4.0"
 PARTITIONS = 6
 RECORD_BYTES = 1024
 ROUND_RECORDS = 300_000
@@ -75,7 +75,7 @@ def sum_ends(consumer: Consumer, topic: str) -> int:
 @contextlib.contextmanager
 def run_mirror_maker(source: Peer, destination: Peer) -> Iterator[int]:
     """Gives the process id."""
-    logging = [f"org.apache.logging.log4j:{a}:2.25.4" for a in ("log4j-api", "log4j-core", "log4j-slf4j-impl")]
+    logging = [f"org.apache.logging.log4j:{a}:2.26.1" for a in ("log4j-api", "log4j-core", "log4j-slf4j-impl")]
     class_path = fetch.java(f"mirror-{MIRROR_MAKER_VERSION}", f"org.apache.kafka:connect-mirror:{MIRROR_MAKER_VERSION}",
                             f"org.apache.kafka:connect-runtime:{MIRROR_MAKER_VERSION}", *logging)[-1]
     settings = {**MIRROR_MAKER_SETTINGS, "kafka.bootstrap.servers": source.bootstrap,

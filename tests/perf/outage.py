@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """outage.py - how long Java, librdkafka and franz-go wait for a leader that is paused or cut off.
 
     make perf-outage     or     tests/perf/outage.py [--fault pause|cut]... [--rounds N] [--partitions N] [--kafka]

@@ -57,7 +57,7 @@ POM = """<project xmlns="http://maven.apache.org/POM/4.0.0"><modelVersion>4.0.0<
 <groupId>weir</groupId><artifactId>versus</artifactId><version>1</version><packaging>pom</packaging>
 <dependencies>%s</dependencies></project>"""
 ARTIFACTS = [("org.apache.kafka", a, KAFKA_VERSION) for a in ("kafka_2.13", "kafka-tools")] + \
-    [("org.apache.logging.log4j", a, "2.24.3") for a in ("log4j-api", "log4j-core", "log4j-slf4j-impl")]
+    [("org.apache.logging.log4j", a, "2.26.1") for a in ("log4j-api", "log4j-core", "log4j-slf4j-impl")]
 
 
 def kafka_jars() -> str:

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """run.py - Weir against the machine it runs on: `make perf`.
 
 A cluster of one controller and three brokers on loopback, replication factor 3,

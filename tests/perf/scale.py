@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """scale.py - what partitions cost, by their number: `make perf-scale`.
 
     tests/perf/scale.py [--partitions N]... [--idle SECONDS] [--life SECONDS]

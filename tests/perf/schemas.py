@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """schemas.py - decoding by `weir topics consume`, beside confluent-kafka's deserializers in Python.
 
     make perf-schemas

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """share.py - share groups beside Apache Kafka, with the same Java clients: `make perf-share`.
 
 The peers are those of peers.py and the method is that of method.py. A topic has four partitions and records of 100 bytes.

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """sick.py - hung, slow and busy disks, and a slow network: `make perf-sick`. Needs root.
 
   neighbours  a quiet topic beside a writer, a cold reader, and the floors of both (5 s each)

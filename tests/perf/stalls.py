@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """stalls.py - where the slowest hundred writes of a run waited: `make perf-stalls`.
 
 The load is the first of run.py.  `perf record` notes each call with which a broker's shard changes a

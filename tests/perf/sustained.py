@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """sustained.py - what a long or heavy load leaves behind: `make perf-sustained`.
 
   produce  10 GB into a growing log: this version, the last release, a warmed Kafka and the bare disk, by turns; needs 35 GB of disk

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """throttles.py - the rate that a throttled move achieves, beside the rate that was set.
 
     make perf-throttles

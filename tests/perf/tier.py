@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tier.py - tiered storage on MinIO, with 30 ms added to each request: each figure beside its floor and its target.
 
     transfer   a replay's rate; produce latency and the broker's memory during uploads and a replay

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tier_memory.py [SEGMENTS...] - what remote segments add to the peak memory of a real broker.
 
 The broker receives the snapshot twice, so the peak includes two images and the transfer."""

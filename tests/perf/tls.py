@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tls.py - what TLS costs: `make perf-tls`, or tests/perf/tls.py [cost] [storm].
 
 Three brokers, each with a listener in the clear and one with TLS; brokers speak to each other in the

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """txn.py - transactions beside Apache Kafka, with the Java client, librdkafka and franz-go.
 
 A transaction writes one record of 100 bytes to each of three partitions. Measures how many 20 producers commit in a

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """txn_load.py - what transactional ids that are idle cost their coordinator: memory, and time to read them back.
 
     tests/perf/txn_load.py [--ids N]... [--times N]

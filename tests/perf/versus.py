@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """versus.py - Weir beside Apache Kafka, on this machine, with the same clients: `make perf-versus`.
 
 The peers are those of peers.py and the method is that of method.py. The table goes to the standard

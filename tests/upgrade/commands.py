@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """commands.py - scripts written for the released `weir` go on working: its commands, flags, exit codes and
 JSON fields, as the released reference and the released tests have them, against the programs in $BUILD."""
 import importlib.util

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """restored.py - a controller is restored from a backup while released and new programs run side by side."""
 import os
 import sys

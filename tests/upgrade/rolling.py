@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """rolling.py - clusters of the released programs, taken over by those in $BUILD.
 
 RELEASED is the folder of the released source, built; run.sh makes it.  `weir local restart` starts the

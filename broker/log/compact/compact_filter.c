@@ -6,6 +6,8 @@
  * the base timestamp, and every record's delta with it. */
 #include "broker/log/compact/compact_filter.h"
 
+#include <stdckdint.h>
+
 #include "common/base/varint.h"
 
 #define INFLATED_BYTES_MAX ((size_t)1 << 30)
@@ -325,7 +327,7 @@ static bool set_horizon(struct compact_filter *f, const struct compact_rules *ru
 	const uint8_t *at = f->kept.at, *end = at + f->kept.n;
 	struct codec_buf was;
 
-	if (__builtin_add_overflow(rules->now_ms, rules->delete_retention_ms, &horizon))
+	if (ckd_add(&horizon, rules->now_ms, rules->delete_retention_ms))
 		horizon = INT64_MAX;
 	f->packed.n = 0;
 	while (at < end) {

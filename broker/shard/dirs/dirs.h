@@ -102,7 +102,7 @@ struct dirs {
 	_Atomic bool names[DIRS_NAMES];         /* taken, by their hash */
 };
 
-_Static_assert(BROKER_DIRS_MAX <= DISKS_MAX, "each log directory has its own threads");
+static_assert(BROKER_DIRS_MAX <= DISKS_MAX, "each log directory has its own threads");
 /* For struct job; directory -1 gives DISK_NONE. */
 static inline int dirs_get_disk(int dir)
 {

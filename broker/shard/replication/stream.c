@@ -15,7 +15,7 @@
 #define IDLE_MS 30000
 #define RETRY_MS 5000
 
-_Static_assert(TAIL_SPAN_BYTES_MAX <= REQUEST_RECORD_BYTES_MAX, "a span must fit a request");
+static_assert(TAIL_SPAN_BYTES_MAX <= REQUEST_RECORD_BYTES_MAX, "a span must fit a request");
 
 struct sent_partition {
 	struct uuid topic_id;

@@ -3,7 +3,7 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
 
-_Static_assert(BROKER_SHARDS_MAX <= 64, "subscribers are a mask of shards");
+static_assert(BROKER_SHARDS_MAX <= 64, "subscribers are a mask of shards");
 
 static void deliver_notice(struct mail *mail)
 {

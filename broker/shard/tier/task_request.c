@@ -11,7 +11,7 @@
 #define RESEND_REFUSED_MS 5000
 #define RESPONSE_BYTES_MAX ((size_t)64 << 10)
 
-_Static_assert((int)TIER_KEEP == (int)WEIR__TIER_ACTION__TIER_KEEP, "the enums are the same");
+static_assert((int)TIER_KEEP == (int)WEIR__TIER_ACTION__TIER_KEEP, "the enums are the same");
 
 struct task_request {
 	struct ctl_call call;

@@ -5,6 +5,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
 
+#include <stdckdint.h>
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -65,7 +66,7 @@ static bool parse_bytes(const char *text, bool is_rate, int64_t *out)
 	if (!(bytes = find_unit_bytes(unit)))
 		return false;
 	if (!parse_i64(number, out))
-		return !__builtin_mul_overflow(*out, bytes, out);
+		return !ckd_mul(out, *out, bytes);
 	if (bytes == 1 || parse_f64(number, &value))
 		return false;
 	value = value * (double)bytes + 0.5;

@@ -3,7 +3,6 @@
  * The dynamic linker loads preload/preload.c into each node, between the unchanged program and the
  * C library.  Nodes are numbered by their place in local.nodes. */
 #pragma once
-#include <stdbool.h>
 #include <stdint.h>
 
 #define PRELOAD_FD_VARIABLE "CHAOS_CONTROL_FD"

@@ -5,4 +5,4 @@
 #define JOIN_PROBE_BYTES 32
 
 /* Serves each connection in a short-lived process. */
-_Noreturn void join_server_run(const struct host *, int listener);
+no_return void join_server_run(const struct host *, int listener);

@@ -18,7 +18,7 @@ from lib.cluster import Skipped
 
 APPS = os.path.dirname(os.path.abspath(__file__))
 NAME = os.path.splitext(os.path.basename(sys.argv[0]))[0]
-GO_VERSION = "1.26.8"    # the pinned Go clients need 1.26
+GO_VERSION = "1.27.5"
 
 
 def report_uncaught(kind, error, trace):
@@ -113,7 +113,7 @@ def go(name, *modules):
 
 
 def franz_go():
-    return go("franz-go-1.22.4", "github.com/twmb/franz-go/pkg/kgo@v1.22.4")
+    return go("franz-go-1.22.6", "github.com/twmb/franz-go/pkg/kgo@v1.22.6")
 
 
 def go_program(there, *sources):

@@ -6,8 +6,8 @@ import subprocess
 from .fetch import java
 from .story import PATIENCE, Failed, expect_eq, wait_for
 
-VERSION, EXAMPLES = "4.4.0", "4.3.1"
-LOG4J = [f"org.apache.logging.log4j:{a}:2.25.4" for a in ("log4j-api", "log4j-core", "log4j-slf4j-impl")]
+VERSION, EXAMPLES = "4.4.0", "4.3.1"    # the examples of 4.4.0 are not published
+LOG4J = [f"org.apache.logging.log4j:{a}:2.26.1" for a in ("log4j-api", "log4j-core", "log4j-slf4j-impl")]
 JAVA = java(f"kafka-{VERSION}", *(f"org.apache.kafka:{a}:{VERSION}" for a in ("kafka-tools", "kafka-streams", "kafka_2.13")),
             f"org.apache.kafka:kafka-streams-examples:{EXAMPLES}", *LOG4J)
 

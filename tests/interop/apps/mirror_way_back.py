@@ -11,7 +11,7 @@ from typing import Any
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from .fetch import APPS, java
-from .jvm import EXAMPLES, JAVA, LOG4J, Program
+from .jvm import JAVA, LOG4J, VERSION, Program
 from .kafka_cluster import BROKERS, KafkaCluster
 from .kafka_server import SMALL_JVM
 from .mirror_workload import CHANGELOGS, COUNTS, LIMIT_S, PARTITIONS, REPARTITION, TOPIC_PATTERN, Workload, configure, create_topic
@@ -30,8 +30,8 @@ MOVED = f"{TOPIC_PATTERN}|large"
 
 
 class MirrorMaker(Program):
-    java = [*java(f"mirror-{EXAMPLES}", f"org.apache.kafka:connect-mirror:{EXAMPLES}",
-                  f"org.apache.kafka:connect-runtime:{EXAMPLES}", *LOG4J), *SMALL_JVM]
+    java = [*java(f"mirror-{VERSION}", f"org.apache.kafka:connect-mirror:{VERSION}",
+                  f"org.apache.kafka:connect-runtime:{VERSION}", *LOG4J), *SMALL_JVM]
 
 
 def read_recipe(weir: Cluster, kafka: KafkaCluster, groups: list[str]) -> list[str]:

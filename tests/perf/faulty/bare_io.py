@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """bare_io.py write|read FILE BYTES_PER_S SECONDS - a neighbour's file I/O, without a broker or a socket."""
 import ctypes
 import os

@@ -6,7 +6,7 @@ cd "$(dirname "$0")/../../.." || exit 1
 dir=build/raft_mutants
 seeds=${SEEDS:-10000}
 only=$*
-cc="${CC:-cc} -std=gnu11 -D_GNU_SOURCE -O1 -g -I. -w"
+cc="${CC:-$(sh deploy/compiler.sh)} -std=gnu23 -D_GNU_SOURCE -O1 -g -I. -w"
 passed=0 failed=0
 
 prepare() {

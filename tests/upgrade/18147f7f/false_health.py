@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """false_health.py - `weir chaos` catches this release's health, which says that writes work while their leader is dead."""
 import json
 import os

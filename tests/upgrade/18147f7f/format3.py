@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """format3.py - the state that 0.3.0 added is taken over whole: a mirror, a share group, the trash, a journal, a backup."""
 import sys
 import tempfile

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """ignored_options.py - an option that this release ignored does not stop a later node, even with an invalid value."""
 import os
 import re

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """mixed_compaction.py - a follower misses compactions of a leader of the other version."""
 import sys
 from pathlib import Path

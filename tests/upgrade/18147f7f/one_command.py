@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """one_command.py - weir cluster restart upgrades a cluster of this release."""
 import os
 import shutil

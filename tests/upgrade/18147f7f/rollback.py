@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """rollback.py - 0.3.0 does not update the files with checksums, and the second upgrade takes that for no damage."""
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """tiering.py - this release stored remote.storage.enable=true without effect, and knows no remote logs."""
 import os
 import sys

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """unclean_ranking.py - brokers of this release do not tell the epochs of their logs."""
 import sys
 from pathlib import Path

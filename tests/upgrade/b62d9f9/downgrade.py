@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """downgrade.py - a cluster that has used the new features goes back to the release, node by node.
 deploy/docs/releases.md promises what this test shows."""
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """format2.py - what format version 2 added opens whole, node by node: groups, transactions, users, ACLs, quotas,
 delegation tokens and compacted logs."""
 import os

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """mirror_gate.py - a mirror waits for the end of a rolling upgrade, and then keeps the release out."""
 from downgrade import downgrade
 from lib.clients import producer, send_ok, values

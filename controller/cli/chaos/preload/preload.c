@@ -25,7 +25,7 @@ static struct preload_control *control;
 static struct preload_node *self;
 static int (*next_clock_gettime)(clockid_t, struct timespec *);
 static int (*next_statvfs)(const char *, struct statvfs *);
-static __typeof__(getaddrinfo) *next_getaddrinfo;
+static typeof(getaddrinfo) *next_getaddrinfo;
 
 __attribute__((constructor)) static void attach_control(void)
 {

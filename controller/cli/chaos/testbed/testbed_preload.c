@@ -10,7 +10,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-_Static_assert(PRELOAD_NODES_MAX == LOCAL_NODES_MAX, "one entry for each node");
+static_assert(PRELOAD_NODES_MAX == LOCAL_NODES_MAX, "one entry for each node");
 
 /* The Makefile generates these from preload/preload.c. */
 extern const unsigned char preload_image[];

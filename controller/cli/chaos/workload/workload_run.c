@@ -218,7 +218,7 @@ static void send_report(struct child *child, int code, const char *text, const c
 }
 
 /* A task may be stuck in librdkafka, so the process ends without joining any. */
-static _Noreturn void exit_child(struct child *child, int code, const char *text, const char *cause)
+static no_return void exit_child(struct child *child, int code, const char *text, const char *cause)
 {
 	send_report(child, code, text, cause);
 	_exit(code);

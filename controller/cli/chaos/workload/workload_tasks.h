@@ -100,7 +100,7 @@ struct workload_client {
 /* ---- workload_run.c ---- */
 
 /* The child's main function; `channel` leads to the parent. */
-_Noreturn void workload_run_child(struct workload_run *, int channel);
+no_return void workload_run_child(struct workload_run *, int channel);
 void workload_record_event(struct workload_run *, struct history_event); /* sets at_us */
 void workload_record_topic(struct workload_run *, const struct workload_topic *);
 int32_t workload_record_client(struct workload_task *, uint32_t flags); /* returns its number */

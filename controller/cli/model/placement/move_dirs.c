@@ -126,7 +126,7 @@ static enum kerr worst(const struct alter_replica_log_dirs_response *out)
 static int begin_broker(struct cli *cli, const struct image_broker *b, const struct plan *plan)
 {
 	int64_t deadline_ms = cli_now_ms() + BEGIN_MS;
-	struct alter_replica_log_dirs_request in;
+	struct alter_replica_log_dirs_request in = {};
 	struct alter_replica_log_dirs_response out;
 	struct kafka_call call =
 		requests_make_call(API_ALTER_REPLICA_LOG_DIRS, ALTER_VERSION, &in, &out);

@@ -4,8 +4,8 @@ import sys
 
 from apps.fetch import ask, name_content, need, once
 
-PACKAGES = ("confluent-kafka[avro,json,protobuf]==2.16.2", "fastavro==1.14.0", "jsonschema==4.26.0", "protobuf==7.37.1",
-            "googleapis-common-protos==1.76.0", "grpcio-tools==1.86.1")
+PACKAGES = ("confluent-kafka[avro,json,protobuf]==2.16.2", "fastavro==1.16.0", "jsonschema==4.26.0", "protobuf==7.37.1",
+            "googleapis-common-protos==1.76.1", "grpcio-tools==1.86.1")
 
 
 def restart_with_serializers():
