@@ -525,8 +525,12 @@ def kafka_python_administers():
         a.create_partitions({"t": Grow(4)})
         expect_eq([len(t["partitions"]) for t in a.describe_topics(["t"])], [4], "partitions")
         a.alter_configs([Resource(ConfigResourceType.TOPIC, "t", configs={"retention.ms": "5000"})])
-        answer = a.describe_configs([Resource(ConfigResourceType.TOPIC, "t")])[0].resources[0]
-        expect_eq({e[0]: e[1] for e in answer[4]}["retention.ms"], "5000", "retention.ms")
+        configs = a.describe_configs([Resource(ConfigResourceType.TOPIC, "t")])
+        if isinstance(configs, dict):
+            retention = configs["topic"]["t"]["retention.ms"]["value"]
+        else:    # Debian's kafka-python 2
+            retention = {e[0]: e[1] for e in configs[0].resources[0][4]}["retention.ms"]
+        expect_eq(retention, "5000", "retention.ms")
         expect_eq(len(a.describe_cluster()["brokers"]), 3, "brokers")
         a.delete_topics(["t"])
         expect_eq(a.list_topics(), [], "topics")

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 """secure.py - `weir local up --secure`: who has the administrator's file may do everything, nobody else gets in."""
+import io
+import logging
 import os
 import stat
 import subprocess
@@ -22,10 +24,12 @@ def kcat(*args, text=None, conf=None):
 
 def refused(conf):
     """What librdkafka is told; it must not be an answer."""
-    said = []
-    p = Producer({"error_cb": said.append, **conf})
+    said, log = [], io.StringIO()
+    logger = logging.Logger("librdkafka")    # recent versions only log that the broker has disconnected
+    logger.addHandler(logging.StreamHandler(log))
+    p = Producer({"error_cb": said.append, "logger": logger, **conf})
     p.produce("t", b"must not arrive")
-    wait_for(lambda: p.poll(0.05) or said, 15, f"{conf} to be refused")
+    wait_for(lambda: p.poll(0.05) or said or "Disconnected" in log.getvalue(), 15, f"{conf} to be refused")
     p.purge()
     return " ".join(e.str() for e in said)
 

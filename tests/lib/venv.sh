@@ -16,7 +16,8 @@ if [ "$wanted" = Debian ]; then
 	mkdir -p "$venv/bin"
 	ln -s /usr/bin/python3 "$venv/bin/python3"
 else
-	"$python" -m venv "$venv"
+	# Some tests run as another user, who cannot follow a link in this user's home.
+	"$("$python" -c 'import os, sys; print(os.path.realpath(sys.executable))')" -m venv "$venv"
 	"$venv/bin/python3" -m pip install --quiet --requirement tests/requirements.txt
 fi
 echo "$wanted" >"$venv/contents"
