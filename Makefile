@@ -1,7 +1,7 @@
 # Weir.  `make help` lists the targets; everything is built below build/.
 #
 # One object rule, sources found by folder: a new .c file needs no edit here.
-#   BUILD=release|debug|asan|ubsan|asanubsan|tsan|fuzz    CC=gcc|clang-22    T=part-of-a-test's-name    V=1
+#   BUILD=release|debug|asan|ubsan|asanubsan|tsan|fuzz    CC=gcc|clang-19    T=part-of-a-test's-name    V=1
 
 BUILD ?= release
 ifeq ($(origin CC),default)
@@ -375,7 +375,7 @@ chaos: all ## every plan of weir chaos: 300 faults or more, and no anomaly; T= p
 chaos-mutants: all ## brokers that lose, duplicate and tear: weir chaos must catch each; BUG= picks some
 	@tests/chaos/mutants.sh $(BUG)
 fuzz fuzz-save: ## libFuzzer, F=name of a target, S=seconds for each; fuzz-save adds to the seeds
-	@$(MAKE) BUILD=fuzz CC=clang-22 fuzzers
+	@$(MAKE) BUILD=fuzz CC=clang-19 fuzzers
 	@tests/lib/run_fuzz.sh build/fuzz/tests/fuzz "$(F)" "$(or $(S),30)" $(findstring save,$@)
 fuzz-replay: $(FUZZERS) ## each fuzz target on its seeds in tests/fuzz/seeds
 	@$(run) $(JOBS) $^

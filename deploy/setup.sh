@@ -10,16 +10,16 @@ set -eu
 
 build="gcc g++ libre2-dev libc6-dev make pkg-config libevent-dev libprotobuf-c-dev protobuf-c-compiler
 	protobuf-compiler zlib1g-dev liblz4-dev libzstd-dev libsnappy-dev libpcre2-dev libssl-dev"
-[ "$(sh "$(dirname "$0")/compiler.sh")" = gcc ] || build="$build clang-22"
+[ "$(sh "$(dirname "$0")/compiler.sh")" = gcc ] || build="$build clang-19"
 build="$build libcurl4-openssl-dev libkrb5-dev libjose-dev libjansson-dev libexpat1-dev librdkafka-dev"
 demo="kcat"
-test="kcat python3 python3-confluent-kafka openssl clang-22 procps libclang-rt-22-dev"
+test="kcat python3 python3-confluent-kafka openssl clang-19 procps libclang-rt-19-dev"
 # PACKAGE:COMMAND is not installed where the command exists: Go, Node and Java often come from elsewhere.
 # Versions of clang-format disagree, and 19 is the one that Debian 12 and 13 share.
 # Prometheus is absent because its package starts a service: tests/packages unpacks it into a cache.
 # The Kerberos services do not start without a database; the tests run their own on loopback.
 # llvm has the symbolizer that puts function names into the reports of clang's sanitizers.
-test_optional="git:git ccache ca-certificates llvm-22 clang-format-19 clang-tidy-22 cppcheck shellcheck mypy valgrind
+test_optional="git:git ccache ca-certificates llvm-19 clang-format-19 clang-tidy-19 cppcheck shellcheck mypy valgrind
 	strace iproute2 mount e2fsprogs btrfs-progs man-db mandoc zsh fish
 	krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi
 	python3-pip python3-yaml python3-kafka npm:npm"
@@ -31,7 +31,7 @@ hosts_optional="systemd-container mmdebstrap"
 deb="dpkg-dev"
 kafka="maven default-jre-headless"
 sick="libfuse3-dev xfsprogs e2fsprogs mount iproute2 default-jdk-headless:javac maven:mvn"
-arm64="clang-22 gcc-aarch64-linux-gnu g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user"
+arm64="clang-19 gcc-aarch64-linux-gnu g++-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user"
 
 wanted=
 optional=

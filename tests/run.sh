@@ -84,7 +84,7 @@ run_part() {
 make="make -j$(nproc)"
 asan="$make BUILD=asanubsan"
 # The clang build is the ThreadSanitizer's, so one build serves two checks.
-tsan="$make BUILD=tsan CC=clang-22"
+tsan="$make BUILD=tsan CC=clang-19"
 # ThreadSanitizer needs the address layout that setarch -R gives on kernels with many random bits.
 ! setarch -R true 2>/dev/null || tsan="setarch -R $tsan"
 
@@ -105,7 +105,7 @@ run_static_checks() {
 	run_part lint,quick lint $make lint
 	run_part lint,quick mutants-apply tests/sim/mutants/mutants.sh --check
 	run_part lint,quick chaos-mutants-apply tests/chaos/mutants.sh --check
-	run_part clang clang-tests $make CC=clang-22 test-syntax
+	run_part clang clang-tests $make CC=clang-19 test-syntax
 	run_part sim sim-chance $make sim-chance
 }
 

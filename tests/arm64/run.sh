@@ -15,7 +15,7 @@ tests/arm64/sysroot.sh "$sysroot" libcurl4-openssl-dev libjose-dev libjansson-de
 tests=$(find tests/unit -name '*_test.c' | grep -F -- "${T:-}" | sed "s,^,$out/,; s,\\.c\$,," | sort)
 # shellcheck disable=SC2086 # a list of words
 PKG_CONFIG_SYSROOT_DIR=$sysroot PKG_CONFIG_LIBDIR=$sysroot/usr/lib/aarch64-linux-gnu/pkgconfig \
-	make -j"$jobs" B=$out CC="clang-22 --target=aarch64-linux-gnu --sysroot=$sysroot" all $tests || exit 1
+	make -j"$jobs" B=$out CC="clang-19 --target=aarch64-linux-gnu --sysroot=$sysroot" all $tests || exit 1
 
 # The runner starts programs directly, so each gets a script that starts it in the emulator.
 # The emulated processor has no pointer authentication, which would make it five times slower.

@@ -11,7 +11,7 @@ from lib.clients import producer
 from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib.member import Member as NextMember
 from lib.member import is_shared
-from lib.members import Member, shares
+from lib.members import Member, consumer, shares
 
 CONSUMERS, PARTITIONS = 10, 20
 
@@ -88,8 +88,9 @@ def all_brokers_are_restarted_under_ten_consumers():
         expect_eq([m.rebalances for m in members], rebalances, "rebalances of the members")
         wait_for(lambda: len(committed) == n, 60, "every record is committed")
         expect(len(seen) - n <= CONSUMERS * len(c.brokers), f"{len(seen) - n} records read twice")
-        got = members[0].consumer.committed([TopicPartition("t", p) for p in range(PARTITIONS)],
-                                            timeout=20 * PATIENCE)
+        observer = consumer(c, "g")    # a member's polling thread would keep this call waiting
+        got = observer.committed([TopicPartition("t", p) for p in range(PARTITIONS)], timeout=20 * PATIENCE)
+        observer.close()
         expect_eq(sum(p.offset for p in got), n, "committed offsets")
         for m in members:
             m.leave()

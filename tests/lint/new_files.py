@@ -114,7 +114,7 @@ def run_eslint(files):
 
 
 def run_clang_tidy(files):
-    tidy = [find_program(os.environ.get("CLANG_TIDY", "clang-tidy-22")), "--quiet",
+    tidy = [find_program(os.environ.get("CLANG_TIDY", "clang-tidy-19")), "--quiet",
             f"--config-file={HERE}/.clang-tidy"]
     flags = ["-xc", "-std=gnu23", *stamps.CPPFLAGS]
     settings = stamps.read_version(tidy[0]) + (HERE / ".clang-tidy").read_bytes()
