@@ -93,7 +93,9 @@ PKG_LIBS   := $(shell pkg-config --libs $(PKGS) 2>/dev/null) -lgssapi_krb5 -lkrb
 RE2_CFLAGS := $(shell pkg-config --cflags re2 2>/dev/null)
 RE2_LIBS   := $(shell pkg-config --libs re2 2>/dev/null)
 PKG_LIBS   += -Wl,--start-group $(patsubst -lre2,-l:libre2.a,$(patsubst -labsl_%,-l:libabsl_%.a,$(RE2_LIBS))) \
-	-Wl,--end-group -lstdc++ -lm
+	-Wl,--end-group
+# So is the compiler's runtime in a release, because GCC 16's is not in Debian.
+PKG_LIBS   += $(if $(filter release,$(BUILD)),-l:libstdc++.a -static-libgcc,-lstdc++) -lm
 
 CPPFLAGS += -D_GNU_SOURCE -I. -I$(GEN) $(PKG_CFLAGS)
 CFLAGS   += -std=gnu23 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)=.
@@ -109,7 +111,7 @@ endif
 LDFLAGS  += $(filter -fsanitize=address -fsanitize=undefined -fsanitize=thread,$(MODE)) \
 	-Wl,-z,noexecstack,--as-needed
 # Our functions must not replace those of the same name in a shared library: Jansson has json_object.
-LDFLAGS  += -Wl,--exclude-libs,libcommon.a:libbroker.a:libcontroller.a:libcli.a
+LDFLAGS  += -Wl,--exclude-libs,libcommon.a:libbroker.a:libcontroller.a:libcli.a:libstdc++.a:libgcc_eh.a
 
 # ccache is used where it is installed and can write; CCACHE= turns it off.  No object contains the
 # checkout's path, so all checkouts share their objects.

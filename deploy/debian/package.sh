@@ -32,14 +32,14 @@ install -m 644 "$here/needrestart.conf" "$tree/etc/needrestart/conf.d/weir.conf"
 # ---- what dpkg wants to know ----
 mkdir -p "$tree.deps/debian"
 printf 'Source: weir\n\nPackage: weir\nArchitecture: any\n' >"$tree.deps/debian/control"
-needs=$(cd "$tree.deps" && dpkg-shlibdeps -O "$tree"/usr/bin/* | sed -n 's/^shlibs:Depends=//p')
+needs=$(cd "$tree.deps" && dpkg-shlibdeps -O "$tree"/usr/bin/*)
 rm -r "$tree.deps"
 cat >"$tree/DEBIAN/control" <<END
 Package: weir
 Version: $version
 Architecture: $arch
 Maintainer: Weir maintainers <weir@localhost>
-Depends: $needs, passwd
+Depends: ${needs#shlibs:Depends=}, passwd
 Recommends: ca-certificates, libsasl2-modules-gssapi-mit
 Suggests: kcat
 Section: database

@@ -3,6 +3,7 @@
 import argparse
 import collections
 import concurrent.futures
+import multiprocessing
 import os
 import subprocess
 import sys
@@ -110,7 +111,7 @@ def main():
     if args.regressions:
         sources |= {name: parse_steps(text) for name, text in REGRESSIONS.items()}
     counts, failures, n_failed = collections.Counter(dict.fromkeys(OPERATIONS, 0)), {}, 0
-    with concurrent.futures.ProcessPoolExecutor(min(args.jobs, len(sources))) as pool:
+    with concurrent.futures.ProcessPoolExecutor(min(args.jobs, len(sources)), multiprocessing.get_context("fork")) as pool:
         for name, result in zip(sources, pool.map(run_sequence, sources.values(), [args.timeout] * len(sources))):
             counts.update(result.counts)
             if result.rule:

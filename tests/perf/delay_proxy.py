@@ -56,7 +56,7 @@ def serve_connections(listener, port, delay_s, mb_s):
 def run_proxy(port, delay_s, mb_s):
     """Yields the proxy's HOST:PORT."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        process = multiprocessing.Process(target=serve_connections, args=(listener, port, delay_s, mb_s))
+        process = multiprocessing.get_context("fork").Process(target=serve_connections, args=(listener, port, delay_s, mb_s))
         process.start()
         try:
             yield f"127.0.0.1:{listener.getsockname()[1]}"

@@ -341,8 +341,9 @@ static enum err heal(struct scrub_round *r, bool *is_good)
 /* Another replica may have removed a tombstone whose key still has a value here. */
 static bool must_be_whole(const struct scrub_round *r)
 {
-	return r->is_dense ||
-	       ((r->is.to > r->order.clean_to || r->is.doubts_source) && !r->is.accepts_holes);
+	bool is_clean = r->is.to <= r->order.clean_to && !r->is.doubts_source;
+
+	return r->is_dense || (!is_clean && !r->is.accepts_holes);
 }
 
 static bool is_welcome(const struct scrub_round *r, const struct batch *b)

@@ -62,7 +62,7 @@ prepare() {
 begin_worker() {
 	copy=$dir/$1 out=$dir/out.$1
 	mkdir -p $copy/build/release
-	cp -a Makefile broker common controller proto tests $copy &&
+	cp -a Makefile broker common controller deploy proto tests $copy &&
 		cp -a build/gen $copy/build &&
 		cp -a build/release/obj build/release/*.a $copy/build/release || exit 1
 }

@@ -457,7 +457,7 @@ mutant a_copy_of_another_history_mends broker/log/check/repair.c \
 	's/ == b->leader_epoch\) &&\n\t       \(!must/ != -1) \&\&\n\t       (!must/'
 by unit/log/scrub_test
 mutant a_copy_with_gaps_mends broker/log/check/repair.c \
-	's/return r->is_dense \|\| \(r->is\.to > r->order\.clean_to.*/return false;/'
+	's/return r->is_dense \|\| \(!is_clean.*/return is_clean \&\& false;/'
 
 # ---- what rare seeds and clients of others have shown
 by scene/a_diverged_log_ends_at_the_leaders_start

@@ -8,7 +8,7 @@ only=$1
 passed=0 failed=0 skipped=0
 out=$(mktemp)
 trap 'rm -f "$out"' EXIT
-rm -rf $copy && mkdir -p $copy/build && cp -a Makefile broker common controller proto tests $copy || exit 1
+rm -rf $copy && mkdir -p $copy/build && cp -a Makefile broker common controller deploy proto tests $copy || exit 1
 for made in build/gen build/release/obj build/release/*.a; do
 	[ ! -e "$made" ] || cp -a --parents "$made" $copy # what is built already need not be again
 done
