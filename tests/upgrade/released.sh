@@ -13,7 +13,7 @@ cd "$(dirname "$0")/../.." || exit 1
 # A newer compiler's warnings must not stop a release from building; -O0 halves the time.
 options="BUILD=$1 WARN= FLAGS_debug=-O0"
 key=$({
-	echo "$options"
+	echo "$options static runtime"
 	uname -m
 	${CC:-gcc} --version
 	pkg-config --modversion libevent_core libprotobuf-c openssl libcurl jose jansson rdkafka re2
@@ -42,7 +42,9 @@ if ! [ -d "$old" ]; then
 fi
 # Whatever make was told about this tree is not for that one.
 unset MAKEFLAGS MAKELEVEL MFLAGS CFLAGS CPPFLAGS LDFLAGS
-make -C "$old" -j"$(nproc)" $options \
+# A release's package script fails on a libstdc++ that is not Debian's, as that of GCC 16.
+mkdir -p "$old.static" && ln -sf "$(${CC:-gcc} -print-file-name=libstdc++.a)" "$old.static" || exit 1
+LDFLAGS="-L$old.static -static-libgcc" make -C "$old" -j"$(nproc)" $options \
 	"build/$1/weir" "build/$1/weir-broker" "build/$1/weir-controller" >"$old.log" 2>&1 || {
 	tail -n 30 "$old.log" >&2
 	echo "$released does not build"
