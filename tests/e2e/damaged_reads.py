@@ -259,6 +259,10 @@ def a_repair_brings_back_no_record_that_compaction_has_removed():
     def lacks(broker, value):
         return value not in c.log_bytes(broker, "t")
 
+    def has_compacted_away(value):
+        """A read during a round may miss a whole segment."""
+        return lacks(1, value) and "at work" not in c.weir("topics", "compaction", "t").stdout and lacks(1, value)
+
     for removed in ("deleted", "aborted", "superseded"):
         with Cluster(2, conf={"log.cleaner.backoff.ms": 100}) as c:
             c.weir("configs", "set", "brokers/2", "log.cleaner.backoff.ms=3600000")
@@ -277,7 +281,7 @@ def a_repair_brings_back_no_record_that_compaction_has_removed():
             txn.commit_transaction(30 * PATIENCE)
             if removed != "aborted":
                 send_ok(p, "t", None, key="gone")
-            roll_until(lambda removed=removed: lacks(1, b"gone" if removed == "deleted" else b"removed"), "the compaction")
+            roll_until(lambda removed=removed: has_compacted_away(b"gone" if removed == "deleted" else b"removed"), "the compaction")
             c.weir("configs", "set", "topics/t", "min.cleanable.dirty.ratio=1")
             wait_for(lambda: "at work" not in c.weir("topics", "compaction", "t").stdout, 30, "the end of the round")
             log, = (f for f in pathlib.Path(c.log_dir(1, "t")).glob("*.log") if b"damaged" in f.read_bytes())

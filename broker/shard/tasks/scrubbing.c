@@ -400,8 +400,14 @@ bool scrubbing_is_lost(const struct partition *p, int64_t from, int64_t to)
 void scrubbing_postpone(struct partition *p, int64_t from, int64_t to,
 			const struct scrub_place *state)
 {
-	struct scrub_note *n = p->scrubbed.note;
+	struct scrubbed *s = &p->scrubbed;
+	struct scrub_note *n = s->note;
 
+	/* A read may have requested another check before this one found the damage. */
+	if (state->err == ERR_NOSPACE && s->is_urgent && s->suspect >= from && s->suspect < to) {
+		s->is_urgent = false;
+		list_remove(&s->node);
+	}
 	for (int i = 0; n && i < n->n; i++)
 		if (n->v[i].from >= from && n->v[i].to <= to) {
 			n->v[i].is_lost |= state->is_lost && !n->v[i].is_hint;
