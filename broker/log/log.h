@@ -139,6 +139,7 @@ enum plog_read_flag {
 	/* For consumers: begins after the headers that compaction has left of batches.  librdkafka
 	 * takes a response with only those for a record that is too large, and soon gives up. */
 	PLOG_READ_RECORDS = 2,
+	PLOG_READ_ORDERED = 4, /* without a verification: plog_check_order (read_check.h) */
 };
 must_check enum err plog_read_with(struct plog *, int64_t offset, int64_t bound, int64_t max_bytes,
 				   unsigned flags, struct plog_read *);

@@ -91,6 +91,16 @@ static void note_read(struct plog *l, int64_t offset, int32_t segment, const str
 	keep_cursor(l, offset, span->next_offset, segment, span->at + span->n);
 }
 
+static enum err check_span(struct plog *l, struct log_lookup *q, int32_t segment)
+{
+	struct known_epochs epochs = { (int32_t)q->key[2], (const void *)q->data.at,
+				       (int32_t)(q->data.n / sizeof(*epochs.v)) };
+
+	if (q->key[2] != UNVERIFIED)
+		return plog_verify_span(l, segment, q->in.bound, &epochs, &q->out.span);
+	return q->key[1] & PLOG_READ_ORDERED ? plog_check_order(l, segment, &q->out.span) : ERR_OK;
+}
+
 /* The key is the offset, the flags except PLOG_READ_MIN_ONE, and the highest leader epoch. */
 static enum err run_read(struct plog *l, struct log_lookup *q)
 {
@@ -116,12 +126,8 @@ static enum err run_read(struct plog *l, struct log_lookup *q)
 		plog_distrust_segment(l, segment);
 		e = ERR_PENDING;
 	}
-	if (!e && q->key[2] != UNVERIFIED && !is_trusted(l, span, segment)) {
-		struct known_epochs epochs = { (int32_t)q->key[2], (const void *)q->data.at,
-					       (int32_t)(q->data.n / sizeof(*epochs.v)) };
-
-		e = plog_verify_span(l, segment, q->in.bound, &epochs, span);
-	}
+	if (!e && !is_trusted(l, span, segment))
+		e = check_span(l, q, segment);
 	if (e || l->home.is_snapshot) {
 		file_put(span->file);
 		span->file = NULL;

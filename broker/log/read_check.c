@@ -185,3 +185,34 @@ enum err plog_verify_span(struct plog *l, int32_t segment, int64_t bound,
 	span->next_offset = run.next_offset; /* not the next header's, which is unverified */
 	return ERR_OK;
 }
+
+/* A batch counts once the next header, or the segment's end, agrees with its offsets. */
+enum err plog_check_order(const struct plog *l, int32_t segment, struct plog_read *span)
+{
+	struct verified_run ordered = { .to = span->at };
+	int64_t span_end = span->at + span->n;
+	struct log_walk walk;
+
+	if (!plog_has_holes(l))
+		return ERR_OK;
+	if (l->home.no_wait && span->n > SHARD_BYTES_MAX)
+		return ERR_PENDING;
+	plog_walk_span(l, span, &walk);
+	walk.end = l->v[segment].bytes;
+	walk.last_offset = plog_segment_end(l, segment) - 1;
+	while (ordered.to < span_end) {
+		struct verified_run walked = { .to = walk.next, .next_offset = walk.next_offset };
+		enum log_walk_state state = log_walk_next(&walk);
+
+		if (state == LOG_WALK_BAD || state == LOG_WALK_FAILED)
+			break;
+		ordered = walked;
+	}
+	if (walk.err == ERR_PENDING)
+		return ERR_PENDING;
+	if (ordered.to == span->at)
+		return ERR_CORRUPT;
+	span->n = ordered.to - span->at;
+	span->next_offset = ordered.next_offset;
+	return ERR_OK;
+}

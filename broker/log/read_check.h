@@ -30,6 +30,8 @@ void plog_distrust_all(struct plog *);
  * ERR_PENDING: on a shard, this needs a job. */
 must_check enum err plog_verify_span(struct plog *, int32_t segment, int64_t bound,
 				     const struct known_epochs *, struct plog_read *);
+/* The same for headers alone, in a log with holes, where a damaged base offset passes for a gap. */
+must_check enum err plog_check_order(const struct plog *, int32_t segment, struct plog_read *);
 void plog_note_verified(struct plog *, int32_t segment, const struct plog_read *); /* by a job */
 /* The segment's bytes may come from the disk, or it has been replaced. */
 void plog_distrust_segment(struct plog *, int32_t segment);

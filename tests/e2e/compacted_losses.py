@@ -9,7 +9,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import damaged_reads
 from abort_checksums import flip
 from lib.clients import producer, read_all, send_ok, values
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import Cluster, expect, expect_eq, is_alive, main, test, wait_for
 from moved_replicas import elect_broker_2, hand_leadership_to, restore_truncated
 from restored_broker import CHECKPOINT_OFTEN, data_dir, stop
 from share_leader import elect_unclean
@@ -262,6 +262,28 @@ def a_damaged_base_offset_from_the_leader_is_no_gap():
         damage_batch(c, 1, 1, 1)    # undoes it
         hand_leadership_to(c, 2, [1, 2])
         expect_eq(len(read_table(c)), 3, "the number of keys")
+
+
+@test
+def a_damaged_base_offset_at_the_end_of_a_response_is_no_gap():
+    """No later batch of the response contradicts it, so the leader must check."""
+    with Cluster(2, {"log.scrub.bytes.per.second": 0}) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact", segment_bytes=1 << 20)
+        stop(c, 2)
+        c.wait_isr("t", [1])
+        p = producer(c)
+        for key in b"abcdef":    # three to a segment
+            send_ok(p, "t", os.urandom(300000), key=bytes([key]))
+        stop(c, 1)
+        damage_batch(c, 1, 2, 7)    # the first segment's last batch now has the offset of the next
+        c.restart(1)
+        c.restart(2)
+        wait_for(lambda: not is_alive(c.nodes[1]["pid"]), 30, "the only log directory of broker 1 to fail")
+        damage_batch(c, 1, 2, 7)    # undoes it
+        c.restart(1)
+        wait_for(lambda: c.partition("t")["leader"] == 1 or elect_unclean(c) == 1, 30, "broker 1 to lead")
+        hand_leadership_to(c, 2, [1, 2])
+        expect_eq(len(read_table(c)), 6, "the number of keys")
 
 
 if __name__ == "__main__":

@@ -309,7 +309,8 @@ enum err scrubbing_read(const struct partition *p, int64_t offset, int64_t bound
 
 	return is_on(p->shard)
 		       ? plog_read_verified(p->log, offset, bound, max_bytes, flags, &epochs, out)
-		       : plog_read_with(p->log, offset, bound, max_bytes, flags, out);
+		       : plog_read_with(p->log, offset, bound, max_bytes, flags | PLOG_READ_ORDERED,
+					out);
 }
 
 /* ---- what is known --------------------------------------------------------------------------- */

@@ -232,6 +232,49 @@ TEST(a_verified_read_stops_before_any_flipped_bit)
 	}
 }
 
+/* Returns the offset at which reads from the start end. */
+static int64_t read_ordered(struct story *s, int64_t max_bytes, enum err *e)
+{
+	struct plog_read span = { 0 };
+
+	while (!(*e = plog_read_with(s->kit.l, span.next_offset, INT64_MAX, max_bytes,
+				     PLOG_READ_MIN_ONE | PLOG_READ_ORDERED, &span)) &&
+	       span.n > 0)
+		file_put(span.file);
+	return span.next_offset;
+}
+
+TEST(an_unverified_read_stops_before_a_damaged_base_offset_in_a_compacted_log)
+{
+	int64_t start = 0;
+	struct story s;
+	char path[128];
+	enum err e;
+
+	begin(&s, 7);
+	s.kit.o.config.compacted = true;
+	plog_set_config(s.kit.l, &s.kit.o.config);
+	path_of(path, sizeof(path), 0, ".log");
+	for (int i = 0; plog_segment_base(s.kit.l, s.kit.v[i].view.base_offset) == 0; i++) {
+		for (int bit = 0; bit < 64 && !test_failed(); bit++) {
+			flip(&s, path, start + bit / 8, bit % 8);
+			for (int64_t max_bytes = 1; max_bytes < 1 << 20; max_bytes *= 20) {
+				plog_distrust_all(s.kit.l);
+				int64_t reached = read_ordered(&s, max_bytes, &e);
+
+				if (e != ERR_CORRUPT || reached > s.kit.v[i].view.base_offset)
+					FAIL("batch %d, bit %d: %s at offset %lld", i, bit,
+					     err_text(e), (long long)reached);
+			}
+			flip(&s, path, start + bit / 8, bit % 8);
+		}
+		start += s.kit.v[i].view.size;
+	}
+	EXPECT_EQ(read_ordered(&s, 1, &e), plog_end(s.kit.l));
+	EXPECT_OK(e);
+	end(&s);
+}
+
 static int64_t count_reads(struct story *s, bool verifies)
 {
 	int64_t before = s->kit.fs.reads;
