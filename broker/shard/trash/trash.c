@@ -633,9 +633,9 @@ static void find_sources(struct operation *op, struct trash_index *x)
 				continue;
 			if ((e = trash_index_refresh(x, row)))
 				refuse_staging(op, m, e);
-			op->sources[i][k] =
-				(struct trash_source){ x->root,
-						       copy_message(&op->mem, &row->entry->base) };
+			op->sources[i][k] = (struct trash_source){
+				x->root, copy_message(&op->mem, &row->entry->base), m->is_doubtful
+			};
 		}
 	}
 }

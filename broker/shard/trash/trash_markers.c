@@ -18,6 +18,7 @@ struct completion {
 	struct map open;      /* producer id -> the first offset of its open transaction */
 	int32_t leader_epoch; /* of the log's last batch */
 	int64_t next;         /* the live replica was read up to here */
+	bool is_doubtful;     /* until the replica shows the log's last batch */
 	enum err err;         /* of the staged log */
 };
 
@@ -76,9 +77,10 @@ static bool search_segment(struct completion *c, const char *dir, const struct f
 	while (goes_on && log_walk_next(&w) == LOG_WALK_BATCH) {
 		if (batch_last_offset(&w.batch) < c->next) {
 			goes_on = is_same_history(c, &w.batch);
+			c->is_doubtful &= batch_last_offset(&w.batch) != c->next - 1;
 			continue;
 		}
-		goes_on = w.batch.base_offset == c->next;
+		goes_on = w.batch.base_offset == c->next && !c->is_doubtful;
 		c->next = batch_last_offset(&w.batch) + 1;
 		if (goes_on && w.batch.attributes & BATCH_CONTROL &&
 		    map_find(&c->open, (uint64_t)w.batch.producer_id))
@@ -109,15 +111,17 @@ static void search_replica(struct completion *c, const char *root, const Weir__T
 	plog_names_free(&names);
 }
 
-enum err trash_markers_complete(struct env *env, struct plog *log, const char *live_root,
-				Weir__TrashEntry *staged)
+enum err trash_markers_complete(struct env *env, struct plog *log,
+				const struct trash_source *log_start, Weir__TrashEntry *staged)
 {
 	struct completion c = { .env = env, .log = log, .next = plog_end(log) };
 
 	map_init(&c.open, (uint64_t)staged->time_ms);
 	c.err = plog_replay(log, 0, note_transaction, &c);
-	if (!c.err && live_root && c.open.n > 0)
-		search_replica(&c, live_root, staged);
+	if (!c.err && log_start && c.open.n > 0) {
+		c.is_doubtful = log_start->is_doubtful;
+		search_replica(&c, log_start->root, staged);
+	}
 	staged->has_open_from = true;
 	staged->open_from = -1;
 	MAP_FOR (slot, &c.open) {

@@ -71,8 +71,8 @@ static enum err copy_sources(struct env *env, const struct trash_source *v, size
 }
 
 /* As a start after a crash does: the entry was not flushed when it was removed. */
-static enum err recover_log(struct env *env, const char *path, const char *live_root, bool is_copy,
-			    Weir__TrashEntry *staged)
+static enum err recover_log(struct env *env, const char *path, const struct trash_source *log_start,
+			    bool is_copy, Weir__TrashEntry *staged)
 {
 	struct plog_options options = { .dir = path,
 					.config = { .segment_bytes = INT32_MAX,
@@ -94,7 +94,7 @@ static enum err recover_log(struct env *env, const char *path, const char *live_
 	staged->end = plog_end(log);
 	staged->recovery_point = i64_min(staged->recovery_point, staged->end);
 	if (!staged->has_open_from)
-		e = trash_markers_complete(env, log, live_root, staged);
+		e = trash_markers_complete(env, log, log_start, staged);
 	if (!e && staged->compacted)
 		e = plog_expect_holes(log);
 	if (!e)
@@ -172,7 +172,7 @@ enum err trash_stage(struct env *env, const struct trash_source *v, size_t n, st
 	if (is_copy)
 		e = copy_sources(env, v, n, path, &staged);
 	staged.has_compacted = true;
-	if (!e && !(e = recover_log(env, path, is_log_start ? last->root : NULL, is_copy, &staged)))
+	if (!e && !(e = recover_log(env, path, is_log_start ? last : NULL, is_copy, &staged)))
 		e = finish_stage(env, last->root, path, is_copy, topic_id, &staged);
 	if (e && is_copy && logdir_remove(env, last->root, copy))
 		log_warn("trash", "an incomplete copy stays until the next start",

@@ -15,6 +15,7 @@
 struct trash_source {
 	const char *root; /* its log directory */
 	const Weir__TrashEntry *entry;
+	bool is_doubtful; /* a later leader may have replaced its last records */
 };
 /* True: a part of a log, which is copied and stays.  False: a whole replica, which is renamed. */
 bool trash_stage_copies(const Weir__TrashEntry *);

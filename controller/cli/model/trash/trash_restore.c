@@ -196,6 +196,7 @@ static Weir__TrashRequest build_staging(const struct restore *r, int32_t broker,
 		m->topic_id = uuid_bytes(&r->id);
 		m->directories = h->directories;
 		m->n_directories = h->n_directories;
+		m->has_is_doubtful = m->is_doubtful = h->doubtful_from >= 0;
 		h->end = -1;
 	}
 	return request;
