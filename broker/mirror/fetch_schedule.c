@@ -47,6 +47,7 @@ struct copy_view fetch_make_view(struct mirror_partition *mp)
 		.high_watermark = p->replica.high_watermark,
 		.compacted_to = find_compaction_bound(p),
 		.epochs = &p->epochs,
+		.last_epoch = copy_state_get_last_epoch(p),
 		.delete_retention_ms = is_source_compacted ? p->conf.delete_retention_ms : -1,
 		.gap_end = m->gap_end,
 		.is_new = end == 0 || (start == end && m->has_truncation &&

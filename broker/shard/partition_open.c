@@ -88,6 +88,7 @@ static void open_log(struct partition *p, const struct image_topic *t)
 	j = open_job_new(p, found);
 	j->is_staged = staged_dir >= 0;
 	j->has_other_replicas = image_partition(t, number)->replicas.n > 1;
+	j->is_mirrored = image_partition(t, number)->mirroring.is_copy;
 	j->remote_end = partition_get_remote(p) ? partition_get_remote(p)->end : 0;
 	j->options.leader_epoch = image_partition(t, number)->leader_epoch;
 	p->n_jobs++;

@@ -42,6 +42,7 @@ struct open_job {
 	bool has_begun;         /* the job has used its log directory */
 	bool was_tried;         /* the directory may have been made then */
 	bool has_other_replicas;
+	bool is_mirrored;
 	int64_t remote_end;     /* the object store has the records below it */
 	bool is_staged;         /* its records come from the trash (trash_stage.h) */
 	int64_t staged_start, staged_high_watermark;

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """mirror_losses.py - a mirror reports what the source has lost, and loses nothing itself because of the source."""
 import shutil
+from pathlib import Path
 
 from lib import mirror
 from lib.clients import producer, send_ok
 from lib.cluster import Cluster, Skipped, expect, expect_eq, main, test, wait_for
 from lib.mirror_groups import commit, let_rounds_pass, read_expiry, read_overrides, wait_note, wait_offset, write
 from lib.old_source import OldSource
+from restored_broker import stop
 from share_leader import elect_unclean
 from trash import read_committed
 
@@ -112,13 +114,14 @@ def a_switch_warns_of_the_configs_of_an_unfinished_restore():
         mirror.run(copy, "failover", mirror.NAME, "--yes", says=["t has max.message.bytes=0"])
 
 
+def transact(p, value, end):
+    p.begin_transaction()
+    send_ok(p, "t", value)
+    end(30)
+
+
 @test
 def trimmed_records_take_no_marker_from_the_records_that_replaced_them():
-    def transact(value, end):
-        p.begin_transaction()
-        send_ok(p, "t", value)
-        end(30)
-
     conf = {"transaction.state.log.replication.factor": 3, "transaction.state.log.min.isr": 1}
     with mirror.pair(source_brokers=3, source_conf=conf) as (source, copy):
         source.create("t", [[1, 2]], min_insync_replicas=1)
@@ -128,7 +131,7 @@ def trimmed_records_take_no_marker_from_the_records_that_replaced_them():
         mirror.create(copy, source, "--follow-deletions", topics="t")
         source.kill(2)
         source.wait_isr("t", [1])
-        transact(b"aborted", p.abort_transaction)
+        transact(p, b"aborted", p.abort_transaction)
         wait_for(lambda: mirror.read_offsets(copy, "t") == [3], 60, "the copy of the marker")
         source.weir("topics", "trim", "t", "--before", "2", "--yes", check=False)
         wait_for(lambda: mirror.read_offsets(copy, "t", -2) == [2], 60, "the trim of the copy")
@@ -136,7 +139,7 @@ def trimmed_records_take_no_marker_from_the_records_that_replaced_them():
         source.restart(2)
         wait_for(lambda: elect_unclean(source) == 2, 30, "the unclean election")
         source.restart(1)
-        transact(b"committed", p.commit_transaction)
+        transact(p, b"committed", p.commit_transaction)
         send_ok(producer(source), "t", b"last")
         source.wait_isr("t", [1, 2])
         mirror.wait_partition_state(copy, "t", "diverged")
@@ -153,7 +156,41 @@ def trimmed_records_take_no_marker_from_the_records_that_replaced_them():
 
 
 @test
-def a_copy_that_was_trimmed_to_its_end_notices_replaced_records():
+def trimmed_records_take_no_marker_from_a_log_that_was_trimmed_at_the_same_offset():
+    """The remaining log has no batch left that would show its other history."""
+    def trim_and_commit(seconds):
+        c.weir("topics", "trim", "t", "--before", "2", "--yes")
+        first = Path(c.log_dir(1, "t"), f"{0:020}.log")
+        wait_for(lambda: not first.exists(), 60, "the removal of the first segment")
+        p.commit_transaction(seconds)
+
+    conf = {"transaction.state.log.replication.factor": 3, "transaction.state.log.min.isr": 1,
+            "log.retention.check.interval.ms": 100}
+    with Cluster(3, conf) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1)
+        send_ok(producer(c), "t", b"shared")
+        p = producer(c, transactional_id="x")
+        p.init_transactions(30)
+        c.kill(2)
+        c.wait_isr("t", [1])
+        transact(p, b"aborted", p.abort_transaction)
+        wait_for(lambda: mirror.read_offsets(c, "t") == [3], 60, "the marker")
+        c.weir("topics", "trim", "t", "--before", "2", "--yes", check=False)
+        c.kill(1)
+        c.restart(2)
+        wait_for(lambda: elect_unclean(c) == 2, 30, "the unclean election")
+        c.restart(1)
+        c.wait_isr("t", [1, 2])
+        transact(p, b"committed", trim_and_commit)
+        wait_for(lambda: mirror.read_offsets(c, "t") == [3], 60, "the second marker")
+        entry, = (e["id"] for e in c.json("trash", "list")["items"] if e["reason"] != "truncated")
+        done = c.weir("trash", "restore", entry, "--as", "saved", "--at", "1", "--accept-loss")
+        expect("without a marker from offset 1" in done.stderr, done.stderr)
+        send_ok(producer(c), "saved", b"last")
+        expect_eq(read_committed(c, "saved", b"last"), [b"shared", b"last"], "the committed records")
+
+
+def replace_records_below_an_empty_copy(restarts):
     with mirror.pair(source_brokers=2) as (source, copy):
         source.create("t", [[1, 2]], min_insync_replicas=1)
         write(source, "t", 5)
@@ -165,6 +202,12 @@ def a_copy_that_was_trimmed_to_its_end_notices_replaced_records():
         source.weir("topics", "trim", "t", "--before", "latest", "--yes", check=False)
         wait_for(lambda: mirror.read_offsets(copy, "t", -2) == [10], 60, "the trim of the copy")
         copy.weir("mirror", "pause", mirror.NAME)
+        epochs = Path(copy.log_dir(1, "t"), "leader-epoch-checkpoint")
+        wait_for(lambda: epochs.read_text().endswith(" 10\n"), 30, "the write of the epochs")
+        for end_process in restarts:
+            end_process(copy, 1)
+            copy.restart(1)
+            wait_for(lambda: mirror.read_offsets(copy, "t", -2) == [10], 60, "the start of the copy")
         source.kill(1)
         source.restart(2)
         wait_for(lambda: elect_unclean(source) == 2, 30, "the unclean election")
@@ -175,6 +218,16 @@ def a_copy_that_was_trimmed_to_its_end_notices_replaced_records():
         copy.weir("mirror", "resume", mirror.NAME, "--yes")
         mirror.wait_caught_up(copy, source, "t")
         mirror.expect_same_batches(copy, source, "t")
+
+
+@test
+def a_copy_that_was_trimmed_to_its_end_notices_replaced_records():
+    replace_records_below_an_empty_copy([])
+
+
+@test
+def an_empty_copy_notices_replaced_records_after_restarts():
+    replace_records_below_an_empty_copy([Cluster.kill, stop, Cluster.kill])
 
 
 @test

@@ -378,7 +378,7 @@ struct copier_position copier_get_position(const struct copier *c, const struct 
 		return (struct copier_position){ batch_last_offset(&c->probe),
 						 c->ignores_epochs ? -1 : c->probe.leader_epoch };
 	if (v->start == v->end && !c->ignores_epochs) /* a trim has left no batch to compare */
-		return (struct copier_position){ v->end, epoch_cache_latest(v->epochs) };
+		return (struct copier_position){ v->end, v->last_epoch };
 	return (struct copier_position){ v->end, c->ignores_epochs || c->hole_end == v->end
 							 ? -1
 							 : get_last_epoch(v) };

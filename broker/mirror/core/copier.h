@@ -24,6 +24,7 @@ struct copy_view {
 	int64_t end;          /* where the log continues; after a skip, beyond its last batch */
 	int64_t compacted_to; /* here, at most */
 	const struct epoch_cache *epochs; /* from local_start on */
+	int32_t last_epoch;               /* also of deleted records; or EPOCH_NONE */
 	int64_t delete_retention_ms; /* -1: the topic is not compacted */
 	int64_t gap_end;             /* records below it may be missing; or MIRROR_NO_GAP */
 	bool is_new;                 /* nothing was copied yet, or an operator emptied the log */

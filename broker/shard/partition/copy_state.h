@@ -10,6 +10,7 @@
 #include "broker/core/partition/copy_rules.h"
 #include "common/meta/image.h"
 #include "common/wire/kerr.h"
+#include "common/wire/leader_epoch.h"
 
 /* Java and librdkafka do not retry it. */
 #define KERR_READ_ONLY KERR_POLICY_VIOLATION
@@ -21,6 +22,8 @@ struct copy_state {                         /* zeroed: an ordinary topic */
 	int32_t done_order;                 /* its leader epoch; 0: none, or not read yet */
 	int32_t logged_order;               /* the last one whose delay was logged */
 	int64_t source_start; /* the source's log start when this replica last led; 0: unknown */
+	/* The last epoch and the end of a log that was empty when it was opened; or zeroed. */
+	struct epoch_entry emptied;
 	/* The leader's, in one leader epoch. */
 	int64_t skipped_to; /* the source has nothing between the log end and this offset */
 	struct copy_window window;
@@ -35,6 +38,9 @@ bool copy_state_has_order(const struct partition *);
  * order out.  The order may have to wait, or the partition fail. */
 void copy_state_carry_out_order(struct partition *);
 void copy_state_note_dropped(struct partition *);
+void copy_state_note_truncation(struct partition *);
+/* Also of a log whose records are all deleted; EPOCH_NONE: unknown. */
+int32_t copy_state_get_last_epoch(const struct partition *);
 
 /* Read-only, but its own producers' retries are recognized and their transactions end. */
 bool copy_state_is_sealed(const struct partition *);

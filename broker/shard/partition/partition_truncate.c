@@ -104,6 +104,7 @@ void truncation_end(struct truncation *t, struct partition *p)
 	p->lacks_producers |= t->has_dropped_snapshots;
 	if (t->end >= 0) {
 		epoch_cache_truncate_end(&p->epochs, gone_from);
+		copy_state_note_truncation(p);
 		aborts_cut(p, gone_from);
 		p->doubts_producers = !t->is_restarted;
 	}

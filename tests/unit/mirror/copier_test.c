@@ -131,6 +131,7 @@ static const struct copy_view *view(void)
 {
 	w.view.start = w.copy.start;
 	w.view.end = w.view.high_watermark = w.copy.end;
+	w.view.last_epoch = epoch_cache_latest(&w.copy.epochs);
 	w.view.is_new = w.copy.end == 0;
 	return &w.view;
 }
