@@ -3,5 +3,5 @@
 from apps.fetch import python
 from apps.story import application, main
 
-application("confluent", python("confluent-kafka", "2.16.2", "confluent.py"), protocols=("classic", "consumer"))
+application("confluent", python("confluent-kafka", "confluent.py"), protocols=("classic", "consumer"))
 main()

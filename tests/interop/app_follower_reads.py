@@ -15,7 +15,7 @@ def java_reads_from_its_rack_and_survives_that_follower():
 
 @test
 def librdkafka_reads_from_its_rack_and_survives_that_follower():
-    command = python("confluent-kafka", "2.16.2", "rack_consumer.py")
+    command = python("confluent-kafka", "rack_consumer.py")
     check_rack_consumer(lambda c: [*command, c.bootstrap, "c"])
 
 

@@ -3,5 +3,5 @@
 from apps.fetch import python
 from apps.story import application, main
 
-application("kafka_python", python("kafka-python", "3.0.13", "kafka_python.py"))
+application("kafka_python", python("kafka-python", "kafka_python.py"))
 main()

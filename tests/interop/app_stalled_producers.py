@@ -9,7 +9,7 @@ from lib.cluster import expect, test
 
 @test
 def a_recent_librdkafka_finds_the_new_group_coordinator():
-    command = python("confluent-kafka", "2.16.2", "../../e2e/stalled_producers.py")
+    command = python("confluent-kafka", "../../e2e/stalled_producers.py")
     done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=900)
     expect(done.returncode == 0 and "PASS" in done.stdout, repr(done.stdout[-2000:]))
 

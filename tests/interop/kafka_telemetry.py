@@ -10,7 +10,7 @@ from apps.story import PATIENCE, Cluster, expect, expect_eq, main, test, wait_fo
 from lib import web
 
 JAVA = java("kafka-tools-4.4.0", "org.apache.kafka:kafka-tools:4.4.0")
-PUSHER = python("confluent-kafka", "2.16.2", "pusher.py")
+PUSHER = python("confluent-kafka", "pusher.py")
 TOOLS = "org.apache.kafka.tools."
 
 

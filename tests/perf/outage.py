@@ -67,7 +67,7 @@ def build_java_and_librdkafka(folder: str) -> Commands:
     jars = f"{kafka_jars()}/*"
     subprocess.run(["javac", "-proc:none", "-cp", jars, "-d", folder, f"{fetch.APPS}/Steady.java"], check=True)
     return {"Java": ["java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", f"{jars}:{folder}", "Steady"],
-            "librdkafka": fetch.python("confluent-kafka", "2.16.2", "steady.py")}
+            "librdkafka": fetch.python("confluent-kafka", "steady.py")}
 
 
 def build_clients(folder: str) -> Commands:

@@ -62,9 +62,15 @@ def name_content(name, *inputs):
     return f"{name}-{hashlib.sha256(repr(inputs).encode()).hexdigest()[:8]}"
 
 
-def python(package, version, program):
-    """The command that runs a program of apps/ with this package."""
+def read_pinned_version(package):
+    lines = (Path(APPS).parents[1] / "requirements.txt").read_text().splitlines()
+    return dict(line.split("==") for line in lines)[package]
+
+
+def python(package, program):
+    """The command that runs a program of apps/ with this package of tests/requirements.txt, also under Debian's Python."""
     need("python3")
+    version = read_pinned_version(package)
     name = name_content(f"{package}-{version}", ask("python3", "--version"))
     there = once(name, lambda d: ask("python3", "-m", "pip", "install", "-q", "--no-deps", "--target", d,
                                      "--only-binary=:all:", f"{package}=={version}"))

@@ -58,7 +58,7 @@ def build_command(client):
         return ["java", "-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC",
                 "-cp", peers.kafka_jars() + "/*", os.path.join(HERE, "Driver.java")]
     if client == "librdkafka":
-        return fetch.python("confluent-kafka", "2.16.2", os.path.join(HERE, "driver.py"))
+        return fetch.python("confluent-kafka", os.path.join(HERE, "driver.py"))
     return [fetch.go_program(fetch.franz_go(), os.path.join(HERE, "driver.go"))]
 
 

@@ -2,10 +2,10 @@
 import os
 import sys
 
-from apps.fetch import ask, name_content, need, once
+from apps.fetch import ask, name_content, need, once, read_pinned_version
 
-PACKAGES = ("confluent-kafka[avro,json,protobuf]==2.16.2", "fastavro==1.16.0", "jsonschema==4.26.0", "protobuf==7.37.1",
-            "googleapis-common-protos==1.76.1", "grpcio-tools==1.86.1")
+PACKAGES = (f"confluent-kafka[avro,json,protobuf]=={read_pinned_version('confluent-kafka')}", "fastavro==1.16.0",
+            "jsonschema==4.26.0", "protobuf==7.37.1", "googleapis-common-protos==1.76.1", "grpcio-tools==1.86.1")
 
 
 def restart_with_serializers():
