@@ -92,14 +92,6 @@ void copy_state_notify(struct partition *p)
 		hooks->leave(p);
 }
 
-/* The epoch file still names that epoch; a new version makes persist_epochs rewrite it. */
-void copy_state_note_truncation(struct partition *p)
-{
-	if (p->copy.emptied.start_offset > 0)
-		p->epochs.version++;
-	p->copy.emptied = (struct epoch_entry){ 0 };
-}
-
 int32_t copy_state_get_last_epoch(const struct partition *p)
 {
 	bool is_still_empty = p->epochs.n == 0 && p->copy.emptied.start_offset > 0 &&

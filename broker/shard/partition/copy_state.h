@@ -38,7 +38,6 @@ bool copy_state_has_order(const struct partition *);
  * order out.  The order may have to wait, or the partition fail. */
 void copy_state_carry_out_order(struct partition *);
 void copy_state_note_dropped(struct partition *);
-void copy_state_note_truncation(struct partition *);
 /* Also of a log whose records are all deleted; EPOCH_NONE: unknown. */
 int32_t copy_state_get_last_epoch(const struct partition *);
 

@@ -96,6 +96,14 @@ static void note_append(struct partition *p, const struct truncation *t)
 						   .appended = { plog_end(p->log), -1, -1 } });
 }
 
+/* The epoch file still names that epoch; a new version makes persist_epochs rewrite it. */
+static void forget_emptied_epoch(struct partition *p)
+{
+	if (p->copy.emptied.start_offset > 0)
+		p->epochs.version++;
+	p->copy.emptied = (struct epoch_entry){ 0 };
+}
+
 /* A dropped partition needs its epochs and producers, too: the trash describes them. */
 void truncation_end(struct truncation *t, struct partition *p)
 {
@@ -104,7 +112,7 @@ void truncation_end(struct truncation *t, struct partition *p)
 	p->lacks_producers |= t->has_dropped_snapshots;
 	if (t->end >= 0) {
 		epoch_cache_truncate_end(&p->epochs, gone_from);
-		copy_state_note_truncation(p);
+		forget_emptied_epoch(p);
 		aborts_cut(p, gone_from);
 		p->doubts_producers = !t->is_restarted;
 	}
