@@ -307,7 +307,7 @@ def without_descriptors_produces_wait_and_nothing_goes_offline():
         c.weir("configs", "set", "topics/t", "segment.bytes=1048576")
         p = producer(c)
         send_ok(p, "t", b"first")
-        limit_files(c, n_files(c))
+        limit_files(c, 3)    # a count of the open files could include some that are about to be closed
         sent = []
 
         def send_all():
