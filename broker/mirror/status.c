@@ -111,7 +111,7 @@ static void fill_partition(struct arena *mem, const topic_row *topic, partition_
 	if (p->mirror)
 		fill_copier(mem, row, p->mirror);
 	row->source_epoch = i32_max(row->source_epoch,
-				    p->mirroring.is_copy ? epoch_cache_latest(&p->epochs) : -1);
+				    p->mirroring.is_copy ? copy_state_get_last_epoch(p) : -1);
 	fill_producers(mem, row, p);
 }
 

@@ -108,16 +108,21 @@ static enum err complete_producers(struct open_job *j)
 }
 
 /* An empty log gets no epochs, because a full disk may have left their file outdated.  But a copy
- * must still show its source the last one, so a file that was written at this log end stays. */
-static void fit_epochs(struct open_job *j, struct epoch_entry only_saved)
+ * must still show its source the last one.  An outdated one can only make it stop as diverged. */
+static void fit_epochs(struct open_job *j)
 {
 	struct epoch_cache *epochs = &j->p->epochs;
 	int64_t start = plog_start(j->log), end = plog_end(j->log);
+	bool is_file_current = epochs->n == 1 && epochs->v[0].start_offset == end &&
+			       epochs->version == j->epochs_loaded;
+	int32_t last = is_file_current ? epochs->v[0].epoch : epoch_cache_at(epochs, end - 1);
 
 	epoch_cache_truncate_end(epochs, start < end ? end : 0);
 	epoch_cache_truncate_start(epochs, start);
-	if (j->is_mirrored && start == end && end > 0 && only_saved.start_offset == end) {
-		j->p->copy.emptied = only_saved;
+	if (!j->is_mirrored || start < end || end == 0 || last == EPOCH_NONE)
+		return;
+	j->p->copy.emptied = (struct epoch_entry){ last, end };
+	if (is_file_current) {
 		j->epochs_loaded = epochs->version;
 		epochs->changed_from = INT64_MAX;
 	}
@@ -127,7 +132,6 @@ static void fit_epochs(struct open_job *j, struct epoch_entry only_saved)
 static enum err load(struct open_job *j, struct plog_names *names)
 {
 	struct env *env = j->job.home;
-	struct epoch_entry only_saved;
 	bool is_void = false;
 	enum err e;
 
@@ -142,7 +146,6 @@ static enum err load(struct open_job *j, struct plog_names *names)
 	if (names->has_epochs && (e = persist_load_epochs(env, j->p, j->path)))
 		return e;
 	j->epochs_loaded = j->p->epochs.version;
-	only_saved = j->p->epochs.n == 1 ? j->p->epochs.v[0] : (struct epoch_entry){ 0 };
 	j->options.find_saved_epoch = find_saved_epoch;
 	j->options.may_be_mixed = j->has_other_replicas && j->found &&
 				  !atomic_load(&j->found->taken) &&
@@ -176,7 +179,7 @@ static enum err load(struct open_job *j, struct plog_names *names)
 	scrubbing_note_emptied(j->p, j->log);
 	if (j->has_journal_gap && j->recovery.corrupt_offset < 0)
 		j->recovery.corrupt_offset = plog_end(j->log);
-	fit_epochs(j, only_saved);
+	fit_epochs(j);
 	j->producers_err = complete_producers(j);
 	if (!j->producers_err && j->aborts.is_damaged)
 		j->producers_err = aborts_restore(env, j->p, j->log, j->path, &j->aborts);

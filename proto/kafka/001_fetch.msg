@@ -84,6 +84,7 @@ response {
 				end_offset i64
 				next_id i64 = -1
 				snapshot bytes
+				last_epoch i32 12+ = -1 tag 0
 			}
 			has_holes bool 12+ tag 101
 			uses_reserve bool 12+ tag 102

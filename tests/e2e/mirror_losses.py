@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
 """mirror_losses.py - a mirror reports what the source has lost, and loses nothing itself because of the source."""
+import contextlib
+import json
 import shutil
 from pathlib import Path
 
@@ -190,11 +192,31 @@ def trimmed_records_take_no_marker_from_a_log_that_was_trimmed_at_the_same_offse
         expect_eq(read_committed(c, "saved", b"last"), [b"shared", b"last"], "the committed records")
 
 
-def replace_records_below_an_empty_copy(restarts):
-    with mirror.pair(source_brokers=2) as (source, copy):
+def read_epochs(copy, node=1):
+    return "".join(path.read_text() for path in Path(copy.dir).glob(f"broker-{node}/*/t-0/leader-epoch-checkpoint"))
+
+
+def end_and_restart(copy, end_process, node=1):
+    end_process(copy, node)
+    copy.restart(node)
+    wait_for(lambda: mirror.read_offsets(copy, "t", -2) == [10], 60, "the start of the copy")
+
+
+def reassign(copy, node, **more):
+    plan = Path(copy.dir, "plan.json")
+    plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [node], **more}]}))
+    copy.weir("replicas", "reassign", "--plan", str(plan), "--wait", "30s")
+
+
+@contextlib.contextmanager
+def replace_records_below_an_empty_copy(copy_brokers=1):
+    """The block gets the paused copy, whose only replica is on broker 1."""
+    with mirror.pair(source_brokers=2, copy_brokers=copy_brokers) as (source, copy):
         source.create("t", [[1, 2]], min_insync_replicas=1)
         write(source, "t", 5)
-        mirror.create(copy, source, "--follow-deletions")
+        mirror.create(copy, source, "--follow-deletions", "-r", "1")
+        mirror.wait_caught_up(copy, source, "t")
+        reassign(copy, 1)
         source.kill(2)
         source.wait_isr("t", [1])
         write(source, "t", 5)
@@ -202,12 +224,8 @@ def replace_records_below_an_empty_copy(restarts):
         source.weir("topics", "trim", "t", "--before", "latest", "--yes", check=False)
         wait_for(lambda: mirror.read_offsets(copy, "t", -2) == [10], 60, "the trim of the copy")
         copy.weir("mirror", "pause", mirror.NAME)
-        epochs = Path(copy.log_dir(1, "t"), "leader-epoch-checkpoint")
-        wait_for(lambda: epochs.read_text().endswith(" 10\n"), 30, "the write of the epochs")
-        for end_process in restarts:
-            end_process(copy, 1)
-            copy.restart(1)
-            wait_for(lambda: mirror.read_offsets(copy, "t", -2) == [10], 60, "the start of the copy")
+        wait_for(lambda: read_epochs(copy).endswith(" 10\n"), 30, "the write of the epochs")
+        yield copy
         source.kill(1)
         source.restart(2)
         wait_for(lambda: elect_unclean(source) == 2, 30, "the unclean election")
@@ -222,12 +240,49 @@ def replace_records_below_an_empty_copy(restarts):
 
 @test
 def a_copy_that_was_trimmed_to_its_end_notices_replaced_records():
-    replace_records_below_an_empty_copy([])
+    with replace_records_below_an_empty_copy() as copy:
+        expect_eq(mirror.read_offsets(copy, "t"), [10], "the end of the copy")
 
 
 @test
 def an_empty_copy_notices_replaced_records_after_restarts():
-    replace_records_below_an_empty_copy([Cluster.kill, stop, Cluster.kill])
+    with replace_records_below_an_empty_copy() as copy:
+        for end_process in (Cluster.kill, stop, Cluster.kill):
+            end_and_restart(copy, end_process)
+
+
+@test
+def an_empty_copy_notices_replaced_records_if_its_epoch_file_predates_the_trim():
+    def stop_and_roll_back_epochs(copy, node):
+        stop(copy, node)
+        epochs = Path(copy.log_dir(node, "t"), "leader-epoch-checkpoint")
+        epochs.write_text(epochs.read_text().replace(" 10\n", " 0\n"))
+        epochs.with_suffix(".crc").unlink()
+
+    with replace_records_below_an_empty_copy() as copy:
+        end_and_restart(copy, stop_and_roll_back_epochs)
+        end_and_restart(copy, stop)
+
+
+@test
+def an_empty_copy_notices_replaced_records_on_another_broker():
+    with replace_records_below_an_empty_copy(copy_brokers=2) as copy:
+        end_and_restart(copy, stop)
+        reassign(copy, 2)
+        end_and_restart(copy, stop, node=2)
+
+
+@test
+def an_empty_copy_notices_replaced_records_in_another_log_directory():
+    def stop_and_add_directory(copy, node):
+        stop(copy, node)
+        with Path(copy.dir, f"broker-{node}", "broker.properties").open("a") as conf:
+            conf.write(f"log.dirs={copy.dir}/broker-{node}/data,{copy.dir}/broker-{node}/more\n")
+
+    with replace_records_below_an_empty_copy() as copy:
+        end_and_restart(copy, stop_and_add_directory)
+        reassign(copy, 1, log_dirs=[f"{copy.dir}/broker-1/more"])
+        end_and_restart(copy, stop)
 
 
 @test

@@ -12,6 +12,7 @@
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/partition_write.h"
 #include "broker/shard/partition/persist.h"
+#include "broker/shard/partition/persist_now.h"
 #include "common/base/log.h"
 #include "common/meta/mirrors.h"
 
@@ -94,10 +95,19 @@ void copy_state_notify(struct partition *p)
 
 int32_t copy_state_get_last_epoch(const struct partition *p)
 {
-	bool is_still_empty = p->epochs.n == 0 && p->copy.emptied.start_offset > 0 &&
-			      p->copy.emptied.start_offset == plog_end(p->log);
+	struct epoch_rows rows = persist_get_epochs(p);
 
-	return is_still_empty ? p->copy.emptied.epoch : epoch_cache_latest(&p->epochs);
+	return rows.n > 0 ? rows.v[rows.n - 1].epoch : EPOCH_NONE;
+}
+
+void copy_state_adopt_last_epoch(struct partition *p, int32_t epoch, int64_t end)
+{
+	if (epoch < 0 || !p->mirroring.is_copy || plog_start(p->log) != end ||
+	    plog_end(p->log) != end || copy_state_get_last_epoch(p) != EPOCH_NONE)
+		return;
+	p->copy.emptied = (struct epoch_entry){ epoch, end };
+	p->epochs.version++;
+	persist_epochs(p);
 }
 
 bool copy_state_has_order(const struct partition *p)

@@ -22,7 +22,7 @@ struct copy_state {                         /* zeroed: an ordinary topic */
 	int32_t done_order;                 /* its leader epoch; 0: none, or not read yet */
 	int32_t logged_order;               /* the last one whose delay was logged */
 	int64_t source_start; /* the source's log start when this replica last led; 0: unknown */
-	/* The last epoch and the end of a log that was empty when it was opened; or zeroed. */
+	/* The last epoch and the end of an empty log without cached epochs; or zeroed. */
 	struct epoch_entry emptied;
 	/* The leader's, in one leader epoch. */
 	int64_t skipped_to; /* the source has nothing between the log end and this offset */
@@ -40,6 +40,8 @@ void copy_state_carry_out_order(struct partition *);
 void copy_state_note_dropped(struct partition *);
 /* Also of a log whose records are all deleted; EPOCH_NONE: unknown. */
 int32_t copy_state_get_last_epoch(const struct partition *);
+/* From the leader, whose log ends at `end`.  A follower that began there has seen no batch. */
+void copy_state_adopt_last_epoch(struct partition *, int32_t epoch, int64_t end);
 
 /* Read-only, but its own producers' retries are recognized and their transactions end. */
 bool copy_state_is_sealed(const struct partition *);

@@ -46,17 +46,19 @@ void persist_begin_epoch(struct partition *p)
 /* Skipped while a write is under way: epochs_done looks again. */
 void persist_epochs(struct partition *p)
 {
+	struct epoch_rows rows;
 	struct epochs_job *j;
 
 	if (persist_is_saved(p) || p->is_saving_epochs || p->is_swapping)
 		return;
-	j = mem_alloc(sizeof(*j) + sizeof(j->rows[0]) * (size_t)p->epochs.n);
+	rows = persist_get_epochs(p);
+	j = mem_alloc(sizeof(*j) + sizeof(j->rows[0]) * (size_t)rows.n);
 	j->job = (struct job){ .work = epochs_work, .done = epochs_done, .lane = LANE_BULK };
 	j->p = p;
 	j->version = p->epochs.version;
-	j->n = p->epochs.n;
+	j->n = rows.n;
 	for (int32_t i = 0; i < j->n; i++)
-		j->rows[i] = p->epochs.v[i];
+		j->rows[i] = rows.v[i];
 	partition_path(p, j->dir);
 	p->is_saving_epochs = true;
 	p->epochs_saving_from = p->epochs.changed_from;

@@ -12,6 +12,15 @@
 
 static enum err persist_producers_beside(struct partition *, const struct plog *, const char *dir);
 
+struct epoch_rows persist_get_epochs(const struct partition *p)
+{
+	bool is_still_empty = p->epochs.n == 0 && p->copy.emptied.start_offset > 0 && p->log &&
+			      p->copy.emptied.start_offset == plog_end(p->log);
+
+	return is_still_empty ? (struct epoch_rows){ &p->copy.emptied, 1 }
+			      : (struct epoch_rows){ p->epochs.v, p->epochs.n };
+}
+
 /* A start drops an epoch without records, so it is written with its first one.  Otherwise a
  * thousand idle partitions would cost two thousand syncs when they are created or change leader. */
 bool persist_is_saved(const struct partition *p)
@@ -26,12 +35,13 @@ bool persist_is_saved(const struct partition *p)
 
 enum err persist_epochs_now(struct partition *p)
 {
+	struct epoch_rows rows = persist_get_epochs(p);
 	char dir[PARTITION_PATH_MAX];
 
 	if (persist_is_saved(p))
 		return ERR_OK;
 	partition_path(p, dir);
-	return epoch_file_write(p->shard->env, dir, p->epochs.v, p->epochs.n);
+	return epoch_file_write(p->shard->env, dir, rows.v, rows.n);
 }
 
 enum err persist_producers_now(struct partition *p)

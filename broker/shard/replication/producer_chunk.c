@@ -41,6 +41,7 @@ void producer_sync_give(const struct partition *p, struct read_op *op, int32_t *
 		.end_offset = plog_end(p->log),
 		.next_id = n == *room && v[n - 1]->id < INT64_MAX ? v[n - 1]->id + 1 : -1,
 		.snapshot = { (const char *)(op->producers + 1), size },
+		.last_epoch = p->mirroring.is_copy ? copy_state_get_last_epoch(p) : EPOCH_NONE,
 	};
 	*room -= n;
 	mem_free(rows);

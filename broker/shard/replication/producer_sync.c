@@ -40,6 +40,8 @@ void producer_sync_take(struct partition *p, const struct fetch_response_produce
 	s->is_done |= tells_all(p);
 	if (s->is_done)
 		return;
+	if (r)
+		copy_state_adopt_last_epoch(p, r->last_epoch, r->end_offset);
 	if (r && !s->piece)
 		keep(p, r);
 	if (s->piece && s->piece_end <= plog_end(p->log))

@@ -12,6 +12,8 @@
  *   follower   takes it once its log has come so far (producer_sync_take), then asks for the next
  *              piece; with the last one a snapshot is written
  *
+ * In a mirror's copy a piece also has the last leader epoch, which an empty log cannot tell either.
+ *
  * Both are tagged fields of Fetch that others skip.  A leader that does not know them answers
  * without producers and lets the follower join, as it lets any. */
 #pragma once

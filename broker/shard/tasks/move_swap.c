@@ -147,7 +147,8 @@ static void end_publish(struct move *m, enum err e)
 static struct move_swap *copy_state(const struct move *m)
 {
 	const struct partition *p = m->p;
-	struct move_swap *s = mem_alloc(sizeof(*s) + sizeof(s->epochs[0]) * (size_t)p->epochs.n);
+	struct epoch_rows epochs = persist_get_epochs(p);
+	struct move_swap *s = mem_alloc(sizeof(*s) + sizeof(s->epochs[0]) * (size_t)epochs.n);
 
 	s->dirs = p->shard->broker->dirs;
 	s->from = p->dir;
@@ -162,9 +163,9 @@ static struct move_swap *copy_state(const struct move *m)
 	snprintf(s->producers->dir, sizeof(s->producers->dir), "%s/%s", s->dirs->v[m->dir].path,
 		 m->name);
 	damage_hint_format(p, s->damage_hint);
-	s->n_epochs = p->epochs.n;
+	s->n_epochs = epochs.n;
 	for (int32_t i = 0; i < s->n_epochs; i++)
-		s->epochs[i] = p->epochs.v[i];
+		s->epochs[i] = epochs.v[i];
 	return s;
 }
 
