@@ -4,6 +4,7 @@
 
 #include "broker/mirror/fetch_priv.h"
 #include "broker/mirror/manager.h"
+#include "broker/shard/partition/epoch_rows.h"
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/serve/append_mirrored.h"
 
@@ -110,8 +111,8 @@ static void fill_partition(struct arena *mem, const topic_row *topic, partition_
 	row->source_epoch = -1;
 	if (p->mirror)
 		fill_copier(mem, row, p->mirror);
-	row->source_epoch = i32_max(row->source_epoch,
-				    p->mirroring.is_copy ? copy_state_get_last_epoch(p) : -1);
+	row->source_epoch =
+		i32_max(row->source_epoch, p->mirroring.is_copy ? epoch_rows_get_last(p) : -1);
 	fill_producers(mem, row, p);
 }
 

@@ -209,19 +209,24 @@ def reassign(copy, node, **more):
 
 
 @contextlib.contextmanager
-def replace_records_below_an_empty_copy(copy_brokers=1):
+def replace_records_below_an_empty_copy(copy_brokers=1, has_copied=True):
     """The block gets the paused copy, whose only replica is on broker 1."""
-    with mirror.pair(source_brokers=2, copy_brokers=copy_brokers) as (source, copy):
-        source.create("t", [[1, 2]], min_insync_replicas=1)
-        write(source, "t", 5)
+    def start_mirror():
         mirror.create(copy, source, "--follow-deletions", "-r", "1")
         mirror.wait_caught_up(copy, source, "t")
         reassign(copy, 1)
+
+    with mirror.pair(source_brokers=2, copy_brokers=copy_brokers) as (source, copy):
+        source.create("t", [[1, 2]], min_insync_replicas=1)
+        write(source, "t", 5)
         source.kill(2)
         source.wait_isr("t", [1])
         write(source, "t", 5)
-        mirror.wait_caught_up(copy, source, "t")
+        if has_copied:
+            start_mirror()
         source.weir("topics", "trim", "t", "--before", "latest", "--yes", check=False)
+        if not has_copied:
+            start_mirror()
         wait_for(lambda: mirror.read_offsets(copy, "t", -2) == [10], 60, "the trim of the copy")
         copy.weir("mirror", "pause", mirror.NAME)
         wait_for(lambda: read_epochs(copy).endswith(" 10\n"), 30, "the write of the epochs")
@@ -262,6 +267,13 @@ def an_empty_copy_notices_replaced_records_if_its_epoch_file_predates_the_trim()
     with replace_records_below_an_empty_copy() as copy:
         end_and_restart(copy, stop_and_roll_back_epochs)
         end_and_restart(copy, stop)
+
+
+@test
+def an_empty_copy_notices_replaced_records_that_it_never_had():
+    with replace_records_below_an_empty_copy(copy_brokers=2, has_copied=False) as copy:
+        reassign(copy, 2)
+        end_and_restart(copy, stop, node=2)
 
 
 @test

@@ -8,11 +8,11 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/partition/discard.h"
+#include "broker/shard/partition/epoch_rows.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/partition_write.h"
 #include "broker/shard/partition/persist.h"
-#include "broker/shard/partition/persist_now.h"
 #include "common/base/log.h"
 #include "common/meta/mirrors.h"
 
@@ -93,17 +93,11 @@ void copy_state_notify(struct partition *p)
 		hooks->leave(p);
 }
 
-int32_t copy_state_get_last_epoch(const struct partition *p)
-{
-	struct epoch_rows rows = persist_get_epochs(p);
-
-	return rows.n > 0 ? rows.v[rows.n - 1].epoch : EPOCH_NONE;
-}
-
 void copy_state_adopt_last_epoch(struct partition *p, int32_t epoch, int64_t end)
 {
-	if (epoch < 0 || !p->mirroring.is_copy || plog_start(p->log) != end ||
-	    plog_end(p->log) != end || copy_state_get_last_epoch(p) != EPOCH_NONE)
+	if (epoch < 0 || p->state != PARTITION_OPEN || p->is_dropped || !p->mirroring.is_copy ||
+	    plog_start(p->log) != end || plog_end(p->log) != end ||
+	    epoch_rows_get_last(p) != EPOCH_NONE)
 		return;
 	p->copy.emptied = (struct epoch_entry){ epoch, end };
 	p->epochs.version++;

@@ -38,8 +38,6 @@ bool copy_state_has_order(const struct partition *);
  * order out.  The order may have to wait, or the partition fail. */
 void copy_state_carry_out_order(struct partition *);
 void copy_state_note_dropped(struct partition *);
-/* Also of a log whose records are all deleted; EPOCH_NONE: unknown. */
-int32_t copy_state_get_last_epoch(const struct partition *);
 /* From the leader, whose log ends at `end`.  A follower that began there has seen no batch. */
 void copy_state_adopt_last_epoch(struct partition *, int32_t epoch, int64_t end);
 

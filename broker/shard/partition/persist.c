@@ -8,6 +8,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/persist_now.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/partition/epoch_rows.h"
 
 struct epochs_job {
 	struct job job;
@@ -51,7 +52,7 @@ void persist_epochs(struct partition *p)
 
 	if (persist_is_saved(p) || p->is_saving_epochs || p->is_swapping)
 		return;
-	rows = persist_get_epochs(p);
+	rows = epoch_rows_get(p);
 	j = mem_alloc(sizeof(*j) + sizeof(j->rows[0]) * (size_t)rows.n);
 	j->job = (struct job){ .work = epochs_work, .done = epochs_done, .lane = LANE_BULK };
 	j->p = p;

@@ -8,18 +8,10 @@
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/producer_rows.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/partition/epoch_rows.h"
 #include "common/base/log.h"
 
 static enum err persist_producers_beside(struct partition *, const struct plog *, const char *dir);
-
-struct epoch_rows persist_get_epochs(const struct partition *p)
-{
-	bool is_still_empty = p->epochs.n == 0 && p->copy.emptied.start_offset > 0 && p->log &&
-			      p->copy.emptied.start_offset == plog_end(p->log);
-
-	return is_still_empty ? (struct epoch_rows){ &p->copy.emptied, 1 }
-			      : (struct epoch_rows){ p->epochs.v, p->epochs.n };
-}
 
 /* A start drops an epoch without records, so it is written with its first one.  Otherwise a
  * thousand idle partitions would cost two thousand syncs when they are created or change leader. */
@@ -35,7 +27,7 @@ bool persist_is_saved(const struct partition *p)
 
 enum err persist_epochs_now(struct partition *p)
 {
-	struct epoch_rows rows = persist_get_epochs(p);
+	struct epoch_rows rows = epoch_rows_get(p);
 	char dir[PARTITION_PATH_MAX];
 
 	if (persist_is_saved(p))

@@ -28,13 +28,6 @@ must_check enum err producers_copy_write_aborts(struct env *, const struct produ
 must_check enum err producers_copy_write(struct env *, const struct producers_copy *);
 void producers_copy_free(struct producers_copy *);
 
-struct epoch_rows {
-	const struct epoch_entry *v;
-	int32_t n;
-};
-/* For the epoch file: the cache, or else the last epoch of an empty copy.  Until either changes. */
-struct epoch_rows persist_get_epochs(const struct partition *);
-
 bool persist_is_saved(const struct partition *); /* its epochs are */
 must_check enum err persist_epochs_now(struct partition *);
 must_check enum err persist_producers_unsynced(struct partition *); /* producer_file_put */

@@ -24,6 +24,12 @@ struct group { /* batches for one writev; they point into the fetch response */
 	int64_t bytes;
 };
 
+struct restart {
+	struct discard_cut cut;
+	int32_t last_epoch;
+	uint8_t batch[];
+};
+
 static const struct discard below_source = { DISCARD_SOURCE_LOG_START, EVIDENCE_LEADER_LOG_START };
 
 static enum mirrored_result judge_error(struct partition *p, enum err e)
@@ -121,31 +127,34 @@ static enum mirrored_result abort_open(struct partition *p, int64_t limit)
 
 static void end_restart(struct discard_cut *c, enum err e)
 {
+	struct restart *r = CONTAINER_OF(c, struct restart, cut);
 	struct partition *p = c->change.p;
 
 	if (!e) {
+		copy_state_adopt_last_epoch(p, r->last_epoch, c->offset);
 		counts_add(&p->shard->counts, p->counts, COUNT_BYTES_IN, c->batch.size);
 		counts_add(&p->shard->counts, p->counts, COUNT_RECORDS_IN, c->batch.n_records);
 	} else if (e != ERR_CLOSED) {
 		(void)judge_error(p, e);
 	}
-	mem_free(c);
+	mem_free(r);
 }
 
 /* With `first`: the source's log starts inside that batch, and so does the copy. */
 static enum mirrored_result restart_empty_log(struct partition *p, int64_t offset,
-					      const struct batch *first)
+					      int32_t last_epoch, const struct batch *first)
 {
-	struct discard_cut *c = mem_alloc(sizeof(*c) + (first ? (size_t)first->size : 0));
+	struct restart *r = mem_alloc(sizeof(*r) + (first ? (size_t)first->size : 0));
 
-	*c = (struct discard_cut){
+	r->cut = (struct discard_cut){
 		.kind = CUT_WHOLE, .offset = offset, .why = below_source, .done = end_restart
 	};
+	r->last_epoch = last_epoch;
 	if (first) {
-		c->batch = *first;
-		c->batch.at = memcpy(c + 1, first->at, (size_t)first->size);
+		r->cut.batch = *first;
+		r->cut.batch.at = memcpy(r->batch, first->at, (size_t)first->size);
 	}
-	discard_submit_cut(p, c);
+	discard_submit_cut(p, &r->cut);
 	return MIRRORED_BUSY;
 }
 
@@ -158,7 +167,7 @@ static enum mirrored_result write_group(struct partition *p, const struct group 
 
 	/* A log that was emptied after the skip can restart, which ends its transactions. */
 	if (result == MIRRORED_NARROW_GAP ? has_no_records(p) : !result && first < end)
-		return restart_empty_log(p, first, &g->v[0].view);
+		return restart_empty_log(p, first, EPOCH_NONE, &g->v[0].view);
 	if (result)
 		return result;
 	if ((e = partition_write_new(p, g->v, g->n)))
@@ -251,7 +260,7 @@ void mirrored_append(struct partition *p, struct str records, struct mirrored_ap
 /* The source's log may start inside a batch, so a log with records does not end there: its gap is
  * written with the next batch, unless the source has none. */
 enum mirrored_result mirrored_skip_to(struct partition *p, int64_t source_log_start,
-				      int64_t source_end)
+				      int64_t source_end, int32_t source_epoch)
 {
 	enum mirrored_result room = mirrored_check_room(p);
 
@@ -260,7 +269,7 @@ enum mirrored_result mirrored_skip_to(struct partition *p, int64_t source_log_st
 	if (source_log_start > INT64_MAX - INT32_MAX)
 		return MIRRORED_INVALID;
 	if (has_no_records(p))
-		return restart_empty_log(p, source_log_start, NULL);
+		return restart_empty_log(p, source_log_start, source_epoch, NULL);
 	if (source_end != source_log_start) {
 		p->copy.skipped_to = source_log_start;
 		return MIRRORED_OK;

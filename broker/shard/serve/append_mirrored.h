@@ -36,9 +36,10 @@ enum mirrored_result mirrored_check_room(struct partition *);
 /* The source's log starts behind the position, which moves there.  An empty log then starts there
  * too, after a job, and the result is MIRRORED_BUSY.  Any other log keeps its records, and
  * transactions that are open before the gap are aborted in it.  `source_end` is the source's high
- * watermark, or -1. */
+ * watermark, or -1.  An empty log takes `source_epoch`, that of the source's leader, as its last
+ * one: if that epoch later ends below the copy, the source has reused the skipped offsets. */
 enum mirrored_result mirrored_skip_to(struct partition *, int64_t source_log_start,
-				      int64_t source_end);
+				      int64_t source_end, int32_t source_epoch);
 /* Follows the source's log start, through the trash.  MIRRORED_BUSY: some of those records are not
  * committed here yet, and go with a later call. */
 enum mirrored_result mirrored_trim(struct partition *, int64_t source_log_start);
