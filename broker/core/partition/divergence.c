@@ -153,3 +153,15 @@ bool divergence_missed_tombstones(const struct divergence_facts *f, int64_t lead
 	return r->log_start < r->log_end && leaders > r->log_end && leaders > own &&
 	       !is_eligible(f);
 }
+
+/* If none of these records were committed, the leader may have begun with an empty log, and copied
+ * the same offsets much later.  Behind the high watermark the replica cannot be joining the ISR. */
+bool divergence_missed_source_tombstones(const struct divergence_facts *f, int64_t leader_start,
+					 int64_t leader_high_watermark)
+{
+	const struct replica *r = f->replica;
+
+	return f->metadata->mirroring.is_copy && r->log_start < r->log_end &&
+	       i64_max(r->high_watermark, f->checkpointed_high_watermark) <= leader_start &&
+	       leader_start < r->log_end && r->log_end < leader_high_watermark && !is_eligible(f);
+}

@@ -43,3 +43,6 @@ int32_t divergence_epoch_to_offer(const struct divergence_facts *, int64_t offse
 /* Follower: may it hold values whose tombstones the leader has removed?  The last two arguments are
  * the leader's and its own `tombstones_removed_to`. */
 bool divergence_missed_tombstones(const struct divergence_facts *, int64_t leaders, int64_t own);
+/* The same for a mirror's compacted copy, whose source removes the tombstones. */
+bool divergence_missed_source_tombstones(const struct divergence_facts *, int64_t leader_start,
+					 int64_t leader_high_watermark);

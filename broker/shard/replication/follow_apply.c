@@ -102,6 +102,9 @@ enum follow_verdict follow_apply(struct partition *p, const struct fetch_respons
 		return restart_log(p, r->log_start_offset, behind_leader, NULL);
 	if (r->is_ineligible && reconcile_predates_loss(p) && r->log_start_offset < from)
 		return restart_log(p, r->log_start_offset, overcompacted, NULL);
+	if (p->mirroring.is_copy && p->conf.is_compacted &&
+	    reconcile_missed_source_tombstones(p, r->log_start_offset, r->high_watermark))
+		return fetch_anew(p, r);
 	reconcile_pass_loss(p);
 	p->reconcile.checkpointed_high_watermark = 0;
 	if (p->reconcile.has_lost_start && r->log_start_offset >= 0)

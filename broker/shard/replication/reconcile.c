@@ -229,6 +229,14 @@ bool reconcile_missed_tombstones(const struct partition *p, int64_t leaders)
 	return divergence_missed_tombstones(&f, leaders, p->reconcile.tombstones_removed_to);
 }
 
+bool reconcile_missed_source_tombstones(const struct partition *p, int64_t leader_start,
+					int64_t leader_high_watermark)
+{
+	struct divergence_facts f = gather_facts(p);
+
+	return divergence_missed_source_tombstones(&f, leader_start, leader_high_watermark);
+}
+
 /* The bound may exceed the log after a truncation, or if an unclean election interrupts a copy.
  * A follower at the leader's end would then empty its log while it is added to the ISR. */
 void reconcile_limit_removed_tombstones(struct partition *p)

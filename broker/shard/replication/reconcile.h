@@ -19,6 +19,8 @@ void reconcile_report_refusal(struct partition *, int64_t offset, int64_t leader
 			      int64_t leader_high_watermark);
 /* Follower: must it fetch its log anew?  The argument is the leader's tombstones_removed_to. */
 bool reconcile_missed_tombstones(const struct partition *, int64_t leaders);
+bool reconcile_missed_source_tombstones(const struct partition *, int64_t leader_start,
+					int64_t leader_high_watermark);
 /* The same.  is_ineligible: the leader says so of this replica, whose own metadata may be late. */
 bool reconcile_has_uncompared_tail(const struct partition *, int64_t leader_start,
 				   bool is_ineligible);

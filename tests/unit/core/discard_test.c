@@ -92,3 +92,21 @@ TEST(a_replica_that_is_only_behind_has_missed_no_tombstone)
 	EXPECT(!divergence_missed_tombstones(&r.facts, 11, 0));
 	epoch_cache_fini(&r.epochs);
 }
+
+TEST(a_copy_without_committed_records_may_have_missed_tombstones_of_its_source)
+{
+	struct rig r;
+
+	init_rig(&r);
+	EXPECT(!divergence_missed_source_tombstones(&r.facts, 8, 11));
+	r.metadata.mirroring.is_copy = true;
+	EXPECT(divergence_missed_source_tombstones(&r.facts, 8, 11));
+	EXPECT(!divergence_missed_source_tombstones(&r.facts, 7, 11));
+	EXPECT(!divergence_missed_source_tombstones(&r.facts, 8, 10));
+	r.facts.checkpointed_high_watermark = 9;
+	EXPECT(!divergence_missed_source_tombstones(&r.facts, 8, 11));
+	r.facts.checkpointed_high_watermark = 0;
+	r.metadata.elr = (struct image_ids){ .v = { 2 }, .n = 1 };
+	EXPECT(!divergence_missed_source_tombstones(&r.facts, 8, 11));
+	epoch_cache_fini(&r.epochs);
+}
