@@ -128,6 +128,17 @@ def a_transaction_that_its_coordinator_has_lost_is_aborted():
         expect_committed(c, [b"next"])
 
 
+@test
+def a_transaction_whose_state_topic_was_deleted_is_aborted():
+    with Cluster(conf=SMALL) as c:
+        c.create("t")
+        lost = begin_transaction(c, "x", b"lost")
+        c.weir("topics", "delete", "__transaction_state", "--force", "--yes")
+        begin_transaction(c, "y", b"next").commit_transaction(WAIT)
+        expect_committed(c, [b"next"])
+        lost.purge()
+
+
 def get_producer_id(c):
     return wait_for(lambda: call(c, "InitProducerId", 1, transactional_id=None)["producer_id"] + 1, 60, "an id") - 1
 

@@ -69,12 +69,19 @@ static int32_t find_intact_epoch(const struct image_partition *ip)
 		       ip->leader_epoch - TRASH_EPOCH_GAP + 1);
 }
 
-static int64_t sum_coordinator_losses(const struct image *im)
+/* A replacement outweighs the loss epochs that it resets.  A deleted topic may yet be restored. */
+static int64_t count_coordinator_losses(struct txn_orphans *orphans, const struct image *im)
 {
 	const struct image_topic *t = image_topic_named(im, STR("__transaction_state"));
-	int64_t sum = 0;
+	int64_t sum;
 
-	for (int32_t i = 0; t && i < t->n_partitions; i++)
+	if (!t)
+		return orphans->coordinator_losses;
+	orphans->n_replacements +=
+		!uuid_is_zero(orphans->log_id) && !uuid_eq(orphans->log_id, t->id);
+	orphans->log_id = t->id;
+	sum = (int64_t)orphans->n_replacements << 32;
+	for (int32_t i = 0; i < t->n_partitions; i++)
 		sum += image_partition(t, i)->loss_epoch;
 	return sum;
 }
@@ -130,7 +137,7 @@ static void find_if_leader(struct partition *p, void *arg)
 void txn_orphans_note_image(struct shard *s)
 {
 	struct txn_orphans *orphans = s->txn_verifier ? s->txn_verifier->orphans : NULL;
-	int64_t losses = sum_coordinator_losses(s->image);
+	int64_t losses = orphans ? count_coordinator_losses(orphans, s->image) : 0;
 
 	if (!orphans || losses == orphans->coordinator_losses)
 		return;

@@ -144,7 +144,8 @@ void topic_users_print(struct cli *cli, const struct topic_users *u, const struc
 	if (str_eq(t->name, STR("__consumer_offsets")))
 		puts("  every consumer group loses its committed offsets");
 	if (str_eq(t->name, STR("__transaction_state")))
-		puts("  every transactional producer loses its state; open transactions hang");
+		puts("  every transactional producer loses its state; open transactions are "
+		     "aborted");
 	if (str_eq(t->name, STR("__share_group_state")))
 		puts("  every share group loses its progress, and needs its offsets reset");
 	if (topic_name_internal(t->name) && !cli_switch(cli, "force"))
