@@ -24,7 +24,7 @@ enum err sock_err(int code)
 	case EPIPE:
 	case ENOTCONN: return ERR_CLOSED;
 	case EMFILE:
-	case ENFILE:
+	case ENFILE: return ERR_NOFILES;
 	case ENOBUFS:
 	case ENOMEM: return ERR_LIMIT;
 	default: return ERR_IO;

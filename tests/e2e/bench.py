@@ -119,6 +119,7 @@ def app_delivers_searches_and_fails_for_unread_records() -> None:
             shape.check(got, documented)
             written += got["total_records"]
             expect_eq(got["delivery"]["consumed"], got["total_records"] * got["subscriptions"], f"records read with {flags}")
+            expect_eq(got["delivery"]["ok"], True if got["subscriptions"] else None, f"the verdict with {flags}")
         expect_eq(sum(read_ends(c, "t")), written, "records in the topic")
 
         # The linger alone exceeds the limit, so every step fails.
@@ -134,8 +135,19 @@ def app_delivers_searches_and_fails_for_unread_records() -> None:
                 wait_for_records(c, "t", 1)
             c.kill(1)
             process.terminate()    # the second signal ends the wait for responses
-            delivery = json.loads(interrupt(process, codes=(1,)))["delivery"]
-        expect(not delivery["ok"] and delivery["unread"] == delivery["acknowledged"], delivery)
+            got = json.loads(interrupt(process, codes=(1,)))
+        delivery = got["delivery"]
+        expect(delivery["ok"] is False and delivery["unread"] == delivery["acknowledged"], delivery)
+        expect_eq(got["backlog"]["bytes"], got["total_records"] * got["record_bytes"], "the backlog that was written")
+
+
+@test
+def a_lack_of_descriptors_is_not_blamed_on_the_cluster():
+    with Cluster(brokers=1, controller_conf=NEVER_FENCED) as c:
+        for clients in (("app", "--producers", "300"), ("produce", "--connections", "300", "-p", "300")):
+            done = subprocess.run(["prlimit", "--nofile=200", WEIR, "bench", *clients, "-b", c.bootstrap],
+                                  capture_output=True, text=True, timeout=120 * PATIENCE, check=False)
+            expect(done.returncode and "ulimit -n" in done.stderr, f"{clients}: {done.stderr}")
 
 
 @test

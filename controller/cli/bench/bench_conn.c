@@ -185,7 +185,13 @@ static void on_down(void *arg, struct conn *conn, enum err why)
 
 	(void)conn;
 	c->conn = NULL;
-	if (why == ERR_NOFILES || (why == ERR_DENIED && !was_ready)) {
+	if (why == ERR_NOFILES) {
+		refuse(c, "cannot be connected to: ",
+		       "this command is out of file descriptors; raise ulimit -n, or use fewer "
+		       "clients");
+		return;
+	}
+	if (why == ERR_DENIED && !was_ready) {
 		refuse(c, "cannot be connected to: ", err_text(why));
 		return;
 	}

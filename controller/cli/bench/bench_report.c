@@ -106,16 +106,26 @@ static void put_latency(struct json *j, const char *key, const struct bench_hist
 	json_close(j);
 }
 
-static void put_delivery(struct json *j, const struct bench_delivery *d)
+static void put_delivery(struct json *j, const struct bench_options *o,
+			 const struct bench_delivery *d)
 {
 	json_object(j, "delivery");
-	json_bool(j, "ok", bench_delivery_is_ok(d));
+	if (o->subscriptions)
+		json_bool(j, "ok", bench_delivery_is_ok(d));
+	else
+		put_optional(j, "ok", false, 0);
 	json_i64(j, "acknowledged", d->acknowledged);
 	json_i64(j, "consumed", d->consumed);
 	json_i64(j, "missing", d->missing);
 	json_i64(j, "duplicated", d->duplicated);
 	json_i64(j, "unread", d->unread);
 	json_close(j);
+}
+
+/* Less than --backlog if the run was interrupted. */
+static int64_t get_backlog_bytes(const struct bench_options *o, const struct bench_result *r)
+{
+	return i64_min(o->backlog_bytes, r->total_records * o->record_bytes);
 }
 
 static void put_backlog(struct json *j, const struct bench_options *o, const struct bench_result *r)
@@ -125,7 +135,7 @@ static void put_backlog(struct json *j, const struct bench_options *o, const str
 		return;
 	}
 	json_object(j, "backlog");
-	json_i64(j, "bytes", o->backlog_bytes);
+	json_i64(j, "bytes", get_backlog_bytes(o, r));
 	json_bool(j, "drained", r->drain_us > 0);
 	put_optional(j, "drain_seconds", r->drain_us > 0, (double)r->drain_us / 1e6);
 	put_optional(j, "drain_bytes_per_s", r->drain_us > 0,
@@ -170,7 +180,7 @@ static void put_app(struct json *j, const struct bench_options *o, const struct 
 	json_f64(j, "records_per_request", get_ratio(r->records, r->requests));
 	json_i64(j, "fetches", r->fetches);
 	json_f64(j, "consumed_records_per_s", per_second(r->consumed, r->elapsed_us));
-	put_delivery(j, &r->delivery);
+	put_delivery(j, o, &r->delivery);
 	put_backlog(j, o, r);
 	put_search(j, o, &r->search);
 }
@@ -288,7 +298,7 @@ static void print_app_result(struct cli *cli, const struct bench_options *o,
 		       per_second(r->drain_bytes, r->drain_us) / 1e6);
 	else if (o->backlog_bytes)
 		printf("%-13s%s: the consumers had not caught up when the load ended\n", "Backlog",
-		       text_of_bytes(cli, o->backlog_bytes));
+		       text_of_bytes(cli, get_backlog_bytes(o, r)));
 	if (r->search.highest_passed)
 		printf("%-13s%s%lld records/s with p99 under %lld ms\n", "Highest rate",
 		       r->search.is_complete ? "" : "at least ",

@@ -18,7 +18,7 @@
 	"AppBenchmark{" BENCH_JSON_FIELDS " producers:int consumers:int subscriptions:int "        \
 	"linger_ms:int compression:str rate_kept:bool batches:int records_per_batch:num "          \
 	"records_per_request:num fetches:int consumed_records_per_s:num "                          \
-	"delivery:{ok:bool acknowledged:int consumed:int missing:int duplicated:int unread:int} "  \
+	"delivery:{ok:bool? acknowledged:int consumed:int missing:int duplicated:int unread:int} " \
 	"backlog:{bytes:int drained:bool drain_seconds:num? drain_bytes_per_s:num?}? "             \
 	"search:{p99_under_us:int records_per_s:num? complete:bool "                               \
 	"steps:[{target_records_per_s:int records_per_s:num p50_us:int p99_us:int "                \

@@ -163,7 +163,7 @@ TEST(a_dial_leaves_the_last_descriptors_to_flushes)
 	dialler_run(&d);
 	EXPECT_EQ(setrlimit(RLIMIT_NOFILE, &before), 0);
 	EXPECT_EQ(d.ups, 0);
-	EXPECT_EQ(d.why, ERR_LIMIT);
+	EXPECT_EQ(d.why, ERR_NOFILES);
 }
 
 TEST(an_address_is_dialled)
