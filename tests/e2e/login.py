@@ -147,6 +147,57 @@ def brokers_log_in_at_each_other():
 
 
 @test
+def revocations_name_the_brokers_that_lack_them():
+    def revoke(user):
+        return [c.weir(*words, "-b", c.brokers[1]["address"]).stderr
+                for words in (("acls", "deny", user, "all", "topics/t"), ("users", "remove", user, "--yes"))]
+
+    with Guarded(brokers=2) as c:
+        for user in ("alice", "bob"):
+            c.add(user, "pw")
+        expect(all("not confirmed" not in said for said in revoke("alice")), "a warning in a whole cluster")
+        c.pause(2)
+        try:
+            warnings = revoke("bob")
+        finally:
+            c.resume(2)
+        expect(all("not confirmed by broker 2." in said for said in warnings), warnings)
+
+
+@test
+def the_brokers_password_outlasts_its_stored_user_and_can_be_rotated():
+    def roll(line):
+        for node, broker in c.brokers.items():
+            with open(os.path.join(broker["dir"], "broker.properties"), "a") as f:
+                f.write(line)
+            c.restart(node)
+            c.wait_isr("t", [1, 2])
+            send_ok(producer(c), "t", b"replicated")
+
+    def jaas(user):
+        return f'sasl.jaas.config=a.B required username="{user}" password="{user} password";\n'
+
+    own = "inter.broker.listener.name=CLIENTS\nsasl.mechanism.inter.broker.protocol=SCRAM-SHA-256\n"
+    with Guarded(own + jaas("old") + "authorizer.class.name=weir\nsuper.users=User:ANONYMOUS\n", brokers=2) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=2)
+        for user, is_warned in (("old", True), ("alice", False)):
+            c.add(user, "stored")
+            for done in (c.users("password", user, password="another\n"), c.users("remove", user, "--yes")):
+                expect_eq((done.returncode, "JAAS" in done.stderr), (0, is_warned), done.stderr)
+            explained = c.weir("acls", "explain", user, "topics/t", check=False).stderr
+            expect_eq("no ACL restricts" in explained, is_warned, explained)
+        send_ok(producer(c, **c.login("old", "old password", "SCRAM-SHA-256")), "t", b"still accepted")
+
+        for user in ("old", "new"):
+            c.add(user, f"{user} password")
+        roll("super.users=User:ANONYMOUS;User:old;User:new\n")
+        roll(jaas("new"))
+        c.weir("users", "remove", "old", "new", "--yes")
+        roll("super.users=User:ANONYMOUS\n")
+        expect("invalid credentials" in refusal(c, "old", "old password", "SCRAM-SHA-256"), "the old password")
+
+
+@test
 def who_is_wrong_is_told_nothing_and_the_log_has_why():
     with Guarded() as c:
         c.create("t", rf=1)

@@ -39,10 +39,10 @@ static bool may_look_at_groups(struct req *q, const Weir__DescribeLag *m, struct
 	return true;
 }
 
-/* Everybody may ask about himself. */
+/* Any caller may check its own permissions. */
 static bool may_judge(struct req *q, const Weir__CheckAuthz *m, struct refusal *why)
 {
-	return str_eq(str_of(m->principal), q->caller->who.principal) ||
+	return m->is_for_caller || str_eq(str_of(m->principal), q->caller->who.principal) ||
 	       needs_cluster(q, ACL_DESCRIBE, why);
 }
 

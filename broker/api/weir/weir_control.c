@@ -177,7 +177,16 @@ static bool is_look(const Weir__Request *m)
 	       m->body_case == WEIR__REQUEST__BODY_DESCRIBE_QUORUM;
 }
 
-/* For `weir acls test` and `explain`: as this broker would judge him. */
+static bool is_broker_user(const struct req *q, struct str principal)
+{
+	const struct sasl_peer *peer = q->shard->env->as_peer;
+	struct str type;
+
+	return peer && sasl_uses_password(peer->mechanism) && str_cut(&principal, ':', &type) &&
+	       str_eq(type, STR("User")) && str_eq(principal, peer->user);
+}
+
+/* For `weir acls test`, `weir acls explain` and dry runs. */
 static enum api_ret check_authz(struct req *q, const Weir__CheckAuthz *m)
 {
 	struct weir_control_response *out = q->out;
@@ -194,8 +203,14 @@ static enum api_ret check_authz(struct req *q, const Weir__CheckAuthz *m)
 	    ask.type > ACL_USER)
 		return refuse(q, KERR_INVALID_REQUEST,
 			      STR("There is no such operation, or no such type of resource."));
+	if (m->is_for_caller) {
+		ask.principal = q->caller->who.principal;
+		ask.host = q->caller->who.host;
+		said.principal = forward_z(q, ask.principal);
+	}
 	v = authz_decide(q, &ask);
-	said.allowed = v.is_allowed;
+	said.allowed = v.is_allowed || (m->is_for_caller && !authz_applies(q));
+	said.has_is_broker_user = said.is_broker_user = is_broker_user(q, ask.principal);
 	said.enforced = has_authorizer(q) && !q->shard->broker->conf->authz_report_only;
 	said.why = forward_z(q, str_of(authz_why_text(&v)));
 	if (v.acl) {

@@ -17,6 +17,7 @@
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
+#include "controller/cli/model/restore_name.h"
 
 #include <stdio.h>
 
@@ -132,7 +133,10 @@ static int check_target(struct restore_run *r, struct restore_target *t, int32_t
 {
 	const struct image_topic *topic = image_topic_named(r->cluster.view.image, str_of(t->name));
 	struct str mark = topic ? image_topic_config(topic, STR(RESTORE_CONFIG)) : STR("");
+	int code = restore_name_check(r->cli, t->source->name, t->name);
 
+	if (code)
+		return code;
 	t->factor = r->factor ? (int32_t)i64_min(r->factor, INT16_MAX)
 			      : i32_min(t->source->replication_factor, i32_max(n_brokers, 1));
 	if (topic && is_same_restore(mark, mark_of(r, t, RESTORE_RUNNING)))

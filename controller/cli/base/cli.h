@@ -123,6 +123,7 @@ struct cli {
 	bool is_orphan_told; /* that no controller answers */
 	bool is_standby_told; /* that the metadata is a standby's */
 	bool is_part_told;   /* that there may be more than is shown */
+	bool is_dry_run_decided; /* dry_run.h: further checks cannot change the result */
 	int32_t silent_brokers[CLI_SILENT_MAX]; /* that a warning has named */
 	int n_silent_brokers;
 };

@@ -142,6 +142,24 @@ struct kafka_call requests_build_describe_log_dirs(bool with_partitions,
 				  with_partitions ? &all : &none, out);
 }
 
+Weir__Request *requests_build_check_authz(struct arena *mem, const char *principal, int operation,
+					  int resource_type, const char *resource)
+{
+	Weir__CheckAuthz *m = arena_must(mem, sizeof(*m));
+	Weir__Request *request = arena_must(mem, sizeof(*request));
+
+	weir__check_authz__init(m);
+	m->principal = (char *)(uintptr_t)(principal ? principal : "");
+	m->has_is_for_caller = m->is_for_caller = !principal;
+	m->operation = operation;
+	m->resource_type = resource_type;
+	m->resource = (char *)(uintptr_t)resource;
+	weir__request__init(request);
+	request->body_case = WEIR__REQUEST__BODY_CHECK_AUTHZ;
+	request->check_authz = m;
+	return request;
+}
+
 struct kafka_call requests_build_control(struct arena *mem, const Weir__Request *request,
 					 struct weir_control_response *out)
 {

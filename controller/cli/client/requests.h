@@ -68,6 +68,9 @@ struct kafka_call requests_build_describe_configs(struct arena *, int resource_t
 struct kafka_call requests_build_describe_log_dirs(bool with_partitions,
 						   struct describe_log_dirs_response *);
 
+/* For link.h: would the broker authorize the operation?  A NULL principal is the caller. */
+Weir__Request *requests_build_check_authz(struct arena *, const char *principal, int operation,
+					  int resource_type, const char *resource);
 /* Wraps one of Weir's own requests. */
 struct kafka_call requests_build_control(struct arena *, const Weir__Request *,
 					 struct weir_control_response *);

@@ -6,6 +6,7 @@
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/client/requests.h"
 #include "controller/cli/client/view.h"
 
 #include <stdio.h>
@@ -33,18 +34,10 @@ static void acl_row(struct out *o, const Weir__AclRecord *r, const char *result)
 static const Weir__Request *judge_request(struct cli *cli, const char *principal, int op,
 					  const struct acl *a)
 {
-	Weir__CheckAuthz *m = arena_must(&cli->mem, sizeof(*m));
-	Weir__Request *request = arena_must(&cli->mem, sizeof(*request));
+	Weir__Request *request =
+		requests_build_check_authz(&cli->mem, principal, op, a->type, a->resource.at);
 
-	weir__check_authz__init(m);
-	m->principal = (char *)(uintptr_t)principal;
-	m->host = (char *)(uintptr_t)cli_flag(cli, "host");
-	m->operation = op;
-	m->resource_type = a->type;
-	m->resource = (char *)(uintptr_t)a->resource.at;
-	weir__request__init(request);
-	request->body_case = WEIR__REQUEST__BODY_CHECK_AUTHZ;
-	request->check_authz = m;
+	request->check_authz->host = (char *)(uintptr_t)cli_flag(cli, "host");
 	return request;
 }
 
@@ -63,11 +56,14 @@ static int judge(struct cli *cli, int op, const struct acl *a, Weir__AuthzVerdic
 	return CLI_OK;
 }
 
-static void note_idle(const Weir__AuthzVerdict *j)
+static void note_exemptions(const Weir__AuthzVerdict *j)
 {
 	if (!j->enforced)
 		fprintf(stderr, "note: no broker enforces ACLs yet: authorizer.class.name is not "
 				"set, or authorizer.report.only is set\n");
+	else if (j->is_broker_user)
+		fprintf(stderr, "note: the brokers authenticate as this user, so no ACL restricts "
+				"it on the inter-broker listener\n");
 }
 
 /* Whoever sees or sets rights believes that they count.  Controllers do not know. */
@@ -81,7 +77,7 @@ static void note_if_idle(struct cli *cli)
 	    !link_try(cli, judge_request(cli, "User:*", ACL_DESCRIBE, &any), "check authorization",
 		      &is_known, &response) &&
 	    is_known && response->body_case == WEIR__RESPONSE__BODY_AUTHZ_VERDICT)
-		note_idle(response->authz_verdict);
+		note_exemptions(response->authz_verdict);
 }
 
 /* ---- list ------------------------------------------------------------------------------------ */
@@ -311,7 +307,7 @@ static int explain(struct cli *cli, const int *ops, int n, const struct acl *a)
 	}
 	out_end(&o);
 	if (j)
-		note_idle(j);
+		note_exemptions(j);
 	return all ? CLI_OK : CLI_DENIED;
 }
 

@@ -4,6 +4,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/view.h"
 #include "controller/cli/commands.h"
+#include "controller/cli/model/dry_run.h"
 #include "controller/cli/model/placement/balancer.h"
 #include "controller/cli/model/placement/balancer_print.h"
 
@@ -293,8 +294,11 @@ static int cmd_balancer_apply(struct cli *cli)
 	    (code = balancer_request_plan(cli, &describe, &state)) ||
 	    (code = check_can_apply(cli, state)))
 		return code;
-	is_done = cli_switch(cli, "dry-run") ||
-		  (state->plan->total_moves == 0 && state->n_moving == 0);
+	is_done = state->plan->total_moves == 0 && state->n_moving == 0;
+	if (!is_done && cli_switch(cli, "dry-run")) {
+		dry_run_require_alter_cluster(cli);
+		is_done = true;
+	}
 	if (is_done || out_is_for_people(cli))
 		balancer_print_plan(cli, state);
 	if (is_done)

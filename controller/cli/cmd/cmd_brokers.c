@@ -11,6 +11,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/silent_brokers.h"
 #include "controller/cli/client/view.h"
+#include "controller/cli/model/dry_run.h"
 #include "kafka/api_versions.h"
 
 #include <inttypes.h>
@@ -378,6 +379,8 @@ static int cmd_brokers_unregister(struct cli *cli)
 
 	request.body_case = WEIR__REQUEST__BODY_UNREGISTER_BROKER;
 	request.unregister_broker = &unregister;
+	if (!code && dry)
+		dry_run_require_alter_cluster(cli);
 	/* The broker may have started during the prompt. */
 	if (!code && !dry && !(code = confirm(cli, "unregister broker", cli->args[0], NULL)) &&
 	    !(code = find_broker_to_unregister(cli, &unregister.id)))

@@ -13,6 +13,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/unclean.h"
 #include "controller/cli/client/view.h"
+#include "controller/cli/model/dry_run.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -246,6 +247,7 @@ static int tell_intent(struct cli *cli, const struct view *v, const Weir__ElectL
 					p->partition);
 		plan_add(cli, &only, str_of(p->topic), p->partition, now, &now->replicas);
 	}
+	dry_run_require_alter_cluster(cli);
 	if (asked->type == TYPE_UNCLEAN) {
 		unclean_needed(cli, v, asked, &would);
 		if (!out_is_for_people(cli) || would.n_partitions)
@@ -318,6 +320,8 @@ int cmd_leaders_balance(struct cli *cli)
 	if (code)
 		return code;
 	list_not_preferred(cli, &v, NULL, true, &elect);
+	if (elect.n_partitions > 0 && cli_switch(cli, "dry-run"))
+		dry_run_require_alter_cluster(cli);
 	if (elect.n_partitions == 0 || cli_switch(cli, "dry-run"))
 		code = predict_preferred(cli, &v, &elect, elect);
 	else
@@ -444,6 +448,8 @@ int cmd_leaders_move(struct cli *cli)
 		goto out;
 	}
 	plan_demote(cli, v.image, id, &plan);
+	if (plan.n > 0 && cli_switch(cli, "dry-run"))
+		dry_run_require_alter_cluster(cli);
 	if (plan.n == 0 && out_is_for_people(cli))
 		printf("broker %d is neither the leader nor the preferred leader of any partition "
 		       "that another in-sync replica could lead\n",
@@ -525,10 +531,12 @@ static int elect_to(struct cli *cli, const char *text)
 		return code;
 	for (int i = 0; !code && i < cli->n_args; i++)
 		code = plan_first(cli, &v, cli->args[i], to, &plan);
-	if (!code && cli_switch(cli, "dry-run"))
+	if (!code && cli_switch(cli, "dry-run")) {
+		dry_run_require_alter_cluster(cli);
 		code = predict_plan(cli, &v, &plan, to);
-	else if (!code)
+	} else if (!code) {
 		code = move_leaders(cli, &v, &plan);
+	}
 	view_fini(&v);
 	return code;
 }

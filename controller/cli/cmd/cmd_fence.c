@@ -8,6 +8,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/restart.h"
 #include "controller/cli/client/view.h"
+#include "controller/cli/model/dry_run.h"
 
 #include <stdio.h>
 
@@ -143,6 +144,7 @@ static int change(struct cli *cli, bool held)
 	if (code)
 		return code;
 	if (cli_switch(cli, "dry-run")) {
+		dry_run_require_alter_cluster(cli);
 		tell(&c, is, "would change");
 		return CLI_OK;
 	}

@@ -121,6 +121,7 @@ static int delete_offsets(struct cli *cli, const struct view *v)
 		if (group_is_denied(&g, ACL_DELETE))
 			return group_fail(cli, &g, KERR_GROUP_AUTHORIZATION_FAILED,
 					  "delete offsets", "delete");
+		offset_plan_check_topics(cli, &plan);
 		if (g.said->n_members > 0)
 			(void)fprintf(stderr,
 				      "note: the group has members; its coordinator keeps the "
@@ -134,7 +135,8 @@ static int delete_offsets(struct cli *cli, const struct view *v)
 	if (error)
 		return group_fail(cli, &g, error, "delete offsets", "delete");
 	note_refused_topic(cli, &plan);
-	return print_plan(cli, &plan, "deleted");
+	code = print_plan(cli, &plan, "deleted");
+	return code == CLI_FAILED && kerr_is_denial(plan.v->code) ? CLI_DENIED : code;
 }
 
 int cmd_groups_delete_offsets(struct cli *cli)

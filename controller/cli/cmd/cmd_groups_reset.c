@@ -100,8 +100,10 @@ static int reset(struct cli *cli, const struct view *v, const struct offset_aim 
 	if (group_is_new(&g))
 		fprintf(stderr, "note: there is no group %s yet; this command creates it%s\n",
 			text_of_user(cli, g.id), g.is_share ? " as a share group" : "");
-	if (is_dry)
+	if (is_dry) {
+		offset_plan_check_permissions(cli, &g, &plan, 1);
 		return offset_plan_print(cli, &plan, "would be set");
+	}
 	if ((code = confirm(cli, "reset the offsets of group", g.id, NULL)) ||
 	    (code = recheck_offsets(cli, v, &g, &plan, 1)) ||
 	    (code = offset_plan_commit(cli, &g, &plan, 1)) ||

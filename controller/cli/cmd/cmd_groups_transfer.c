@@ -294,6 +294,7 @@ int cmd_groups_import(struct cli *cli)
 	code = split_by_group(cli, &file, &all);
 	code = code ? code : prepare(cli, &v, &all);
 	if (!code && cli_switch(cli, "dry-run")) {
+		offset_plan_check_permissions(cli, all.groups, all.plans, all.n);
 		code = print(cli, &all, "would be set");
 	} else if (!code && !(code = confirm_import(cli, &all))) {
 		code = recheck_offsets(cli, &v, all.groups, all.plans, all.n);

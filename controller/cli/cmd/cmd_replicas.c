@@ -17,6 +17,7 @@
 #include "controller/cli/model/placement/plan_stalls.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/visibility.h"
+#include "controller/cli/model/dry_run.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -129,13 +130,16 @@ static int remember(struct cli *cli, int32_t id, bool drained)
 	bool is_known = true;
 	int code;
 
-	if (cli_switch(cli, "dry-run"))
+	if (cli_switch(cli, "dry-run")) {
+		dry_run_require_alter_cluster(cli);
 		return CLI_OK;
+	}
 	m.id = id;
 	m.drained = drained;
 	request.body_case = WEIR__REQUEST__BODY_DRAIN_BROKER;
 	request.drain_broker = &m;
-	code = link_try(cli, &request, "drain the broker", &is_known, &response);
+	code = link_try(cli, &request, drained ? "drain the broker" : "undrain the broker",
+			&is_known, &response);
 	if (!is_known && drained)
 		fprintf(stderr,
 			"note: the controllers are older than this command; new topics may still "
@@ -499,7 +503,10 @@ static int try_out(struct cli *cli, const struct plan *plan, bool cancel)
 	const Weir__ReassignResults *results;
 	int code = move_check(cli, plan, cancel, &results);
 
-	return code ? code : print_results(cli, plan, results, "would move");
+	if (code)
+		return code;
+	dry_run_require_alter_cluster(cli);
+	return print_results(cli, plan, results, "would move");
 }
 
 static int carry_out(struct cli *cli, const struct view *v, struct plan *plan, bool cancel)
@@ -658,6 +665,8 @@ static int cancel_dir_moves(struct cli *cli, const struct view *v,
 		if (is_named(cli, args, all.v[i].topic, all.v[i].partition))
 			replica_places_add(cli, &named, &all.v[i]);
 	*n_cancelled = named.n;
+	if (is_dry && named.n > 0)
+		dry_run_require_alter_cluster(cli);
 	if (!is_dry && (code = move_dirs_cancel(cli, v->image, &named)))
 		return code;
 	print_dir_moves(cli, &named, is_dry ? "would cancel the move of" : "cancelled the move of");

@@ -11,6 +11,7 @@
 #include "controller/cli/model/topic_users.h"
 #include "controller/cli/model/trash/trash.h"
 #include "controller/cli/client/view.h"
+#include "controller/cli/model/dry_run.h"
 #include "controller/cli/model/trash/trash_remote.h"
 #include "controller/cli/model/recheck.h"
 
@@ -224,6 +225,8 @@ static int tell_delete(struct cli *cli)
 		weir__topic_result__init(r);
 		r->name = z_of(cli, cli->args[i]);
 		r->code = t ? KERR_NONE : KERR_UNKNOWN_TOPIC_OR_PARTITION;
+		r->message = t ? NULL : z_of(cli, "There is no such topic.");
+		dry_run_require_deletion(cli, str_of(cli->args[i]));
 		if (t && !mirror_allows_deletion(v.image, t, why, sizeof(why))) {
 			r->code = KERR_POLICY_VIOLATION;
 			r->message = z_of(cli, why);

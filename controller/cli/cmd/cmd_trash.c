@@ -5,9 +5,11 @@
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/model/dry_run.h"
 #include "controller/cli/model/trash/trash.h"
 #include "controller/cli/model/trash/trash_remote.h"
 #include "controller/cli/model/recheck.h"
+#include "controller/cli/model/restore_name.h"
 
 static bool is_topic_back(const struct view *v, const struct trash_item *item)
 {
@@ -262,6 +264,15 @@ static const char *get_named_topic(const struct cli *cli)
 	return cli->n_args > 0 && !looks_like_id(cli->args[0]) ? cli->args[0] : NULL;
 }
 
+static void check_purge_permissions(struct cli *cli, const struct trash_list *list,
+				    const struct remote_topic *remote, int32_t n_remote)
+{
+	for (int32_t i = 0; i < list->n_items; i++)
+		dry_run_require_deletion(cli, str_of(list->items[i].newest->topic));
+	for (int32_t i = 0; i < n_remote; i++)
+		dry_run_require_deletion(cli, str_of(remote[i].name));
+}
+
 static int purge_items(struct cli *cli, const struct view *v, struct trash_list *list)
 {
 	struct remote_topic *remote;
@@ -274,7 +285,9 @@ static int purge_items(struct cli *cli, const struct view *v, struct trash_list 
 				"name a topic instead of --all");
 	for (int32_t i = 0; !code && i < n_remote; i++)
 		code = announce_remote_purge(cli, v, list, remote[i]);
-	if (!code && list->n_items + n_remote > 0 && !cli_switch(cli, "dry-run")) {
+	if (!code && cli_switch(cli, "dry-run")) {
+		check_purge_permissions(cli, list, remote, n_remote);
+	} else if (!code && list->n_items + n_remote > 0) {
 		code = confirm(cli, "purge the trash of", cli->n_args > 0 ? cli->args[0] : "all",
 			       NULL);
 		code = code ? code : recheck_trash(cli, v, get_named_topic(cli), list);
@@ -301,7 +314,10 @@ static int restore_named(struct cli *cli, const struct view *v, const struct tra
 			 const struct trash_item *item)
 {
 	const char *name = cli_flag(cli, "as");
+	int code = name ? restore_name_check(cli, item->newest->topic, name) : CLI_OK;
 
+	if (code)
+		return code;
 	if (!name && (item->kind != TRASH_KIND_TOPIC || is_topic_back(v, item)))
 		return cli_fail(cli, CLI_USAGE,
 				"these records of %s are restored as a new topic: add --as NAME",

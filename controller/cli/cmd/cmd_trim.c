@@ -14,6 +14,7 @@
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/base/times.h"
+#include "controller/cli/model/dry_run.h"
 #include "controller/cli/model/trash/trash.h"
 #include "controller/cli/model/recheck.h"
 #include "kafka/delete_records.h"
@@ -325,8 +326,10 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 		return code;
 	if (cli_switch(cli, "purge"))
 		warn_of_earlier_trims(name, cuts, n);
-	if (cli_switch(cli, "dry-run"))
+	if (cli_switch(cli, "dry-run")) {
+		dry_run_require(cli, ACL_DELETE, ACL_TOPIC, t->topic->name);
 		return print_cuts(cli, t, cuts, n, "would be deleted");
+	}
 	if ((code = confirm(cli, "delete records of", cli->args[0],
 			    cli_switch(cli, "purge") ? NULL : describe_undo(v, t))) ||
 	    (code = recheck_topics(cli, METADATA_BASIC, v, &name, 1)) ||

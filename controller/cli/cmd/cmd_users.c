@@ -1,11 +1,14 @@
 /* cmd_users.c - weir users list, add, password, remove.
  *
  * A user gets a credential for each hash, so that clients may ask for either. */
+#include "common/meta/security/acls.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/users.h"
+#include "controller/cli/client/link.h"
+#include "controller/cli/client/requests.h"
 #include "controller/cli/client/view.h"
 
 #include <stdio.h>
@@ -42,9 +45,27 @@ static int cmd_users_list(struct cli *cli)
 	return CLI_OK;
 }
 
-/* Every user has as many results as it had changes; the first refusal speaks for it. */
+/* Stored users do not apply to that name on the inter-broker listener. */
+static void warn_of_broker_user(struct cli *cli, const char *user)
+{
+	const Weir__Request *request =
+		requests_build_check_authz(&cli->mem, arena_printf(&cli->mem, "User:%s", user).at,
+					   ACL_ALL, ACL_CLUSTER, ACL_THE_CLUSTER.at);
+	Weir__Response *response;
+
+	if (link_is_to_broker(cli) && !link_poll(cli, request, &response) &&
+	    response->body_case == WEIR__RESPONSE__BODY_AUTHZ_VERDICT &&
+	    response->authz_verdict->is_broker_user)
+		fprintf(stderr,
+			"warning: the brokers authenticate to each other as %s. The inter-broker "
+			"listener still accepts the password in their JAAS configuration, with all "
+			"permissions; see \"Changing the brokers' password\" in credentials.md\n",
+			text_of_user(cli, user));
+}
+
+/* A user has one result for each change; the first is reported. */
 static int tell(struct cli *cli, const struct user_change *v, int n, const Weir__UserResults *said,
-		const char *result)
+		const char *result, bool had_password)
 {
 	static const struct out_column columns[] = {
 		{ "USER", "user", OUT_LEFT },
@@ -68,6 +89,8 @@ static int tell(struct cli *cli, const struct user_change *v, int n, const Weir_
 			code = cli_fail_code(cli, r->code, str_of(r->message), "%s", v[i].name);
 		else if (out_is_for_people(cli))
 			printf("user %s %s\n", text_of_user(cli, v[i].name), result);
+		if (!r->code && had_password)
+			warn_of_broker_user(cli, v[i].name);
 	}
 	if (out_is_for_people(cli))
 		out_drop(&o);
@@ -76,7 +99,7 @@ static int tell(struct cli *cli, const struct user_change *v, int n, const Weir_
 	return code && n_done ? CLI_PARTLY : code;
 }
 
-/* ACLs call him User:alice. */
+/* ACLs name the user User:alice. */
 static void drop_types(struct cli *cli)
 {
 	for (int i = 0; i < cli->n_args; i++)
@@ -127,7 +150,7 @@ static int set_password(struct cli *cli, bool is_there, const char *result)
 					     password };
 	if ((code = users_change(cli, v, ARRAY_LEN(v), &said)))
 		return code;
-	return tell(cli, v, ARRAY_LEN(v), said, result);
+	return tell(cli, v, ARRAY_LEN(v), said, result, is_there);
 }
 
 static int cmd_users_add(struct cli *cli)
@@ -172,7 +195,7 @@ static int cmd_users_remove(struct cli *cli)
 		code = confirm(cli, "remove user", cli->args[i], NULL);
 	if (code || (code = users_change(cli, v, n, &said)))
 		return code;
-	return tell(cli, v, n, said, "removed");
+	return tell(cli, v, n, said, "removed", true);
 }
 
 #define FLAGS_PASSWORD                                                                             \

@@ -3,6 +3,7 @@
 #include "common/base/text.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/client/link.h"
+#include "controller/cli/model/stale_access.h"
 
 #include <stdio.h>
 
@@ -114,6 +115,7 @@ int acls_change(struct cli *cli, Weir__AlterAcls *m, const char *what, Weir__Acl
 	if (response->body_case != WEIR__RESPONSE__BODY_ACLS)
 		return link_fail_unexpected(cli, what);
 	*out = response->acls;
+	stale_access_warn(cli);
 	for (size_t i = 0; !code && i < (*out)->n_created; i++)
 		if ((*out)->created[i]->code != KERR_NONE)
 			code = cli_fail_code(cli, (*out)->created[i]->code,

@@ -1,6 +1,7 @@
 #include "controller/cli/model/users.h"
 
 #include "controller/cli/client/link.h"
+#include "controller/cli/model/stale_access.h"
 
 #include <stdio.h>
 #include <sys/random.h>
@@ -55,5 +56,6 @@ int users_change(struct cli *cli, const struct user_change *v, int n, const Weir
 	    response->users->n_users != (size_t)n)
 		return link_fail_unexpected(cli, "change users");
 	*out = response->users;
+	stale_access_warn(cli);
 	return CLI_OK;
 }

@@ -7,6 +7,7 @@
 #include "controller/cli/base/config_units.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/commands.h"
+#include "controller/cli/model/restore_name.h"
 #include "controller/cli/model/tiered.h"
 #include "controller/cli/tier/owners.h"
 #include "controller/cli/tier/restore_source.h"
@@ -339,7 +340,10 @@ static int name_targets(struct tier_restore *r)
 		const char *name = as ? as : r->topics[i].stored->name;
 		const struct image_topic *topic =
 			image_topic_named(r->run.cluster.view.image, str_of(name));
+		int code = restore_name_check(r->cli, r->topics[i].stored->name, name);
 
+		if (code)
+			return code;
 		if (topic && image_topic_config(topic, STR(RESTORE_CONFIG)).n == 0)
 			return backup_restore_refuse_name(r->cli, name);
 		r->run.targets[i].name = name;

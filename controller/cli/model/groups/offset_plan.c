@@ -9,6 +9,7 @@
 #include "controller/cli/model/groups/offset_file.h"
 #include "controller/cli/model/offsets.h"
 #include "controller/cli/base/out.h"
+#include "controller/cli/model/dry_run.h"
 #include "kafka/offset_commit.h"
 
 enum { COMMIT_VERSION = 8 };
@@ -223,6 +224,23 @@ int offset_plan_may(struct cli *cli, const struct group_look *g)
 			"group %s has members (%d), which would keep their current positions: stop "
 			"them first; weir groups members %s lists them",
 			g->id, g->said->n_members, g->id);
+}
+
+void offset_plan_check_topics(struct cli *cli, const struct offset_plan *plan)
+{
+	for (int i = 0; i < plan->n; i++)
+		if (i == 0 || plan->v[i].at.topic != plan->v[i - 1].at.topic)
+			dry_run_require(cli, ACL_READ, ACL_TOPIC, plan->v[i].at.topic->name);
+}
+
+void offset_plan_check_permissions(struct cli *cli, const struct group_look *groups,
+				   const struct offset_plan *plans, int n)
+{
+	for (int i = 0; i < n; i++) {
+		if (plans[i].n > 0)
+			dry_run_require(cli, ACL_READ, ACL_GROUP, str_of(groups[i].id));
+		offset_plan_check_topics(cli, &plans[i]);
+	}
 }
 
 /* Commits without a member id, which a group with members refuses.  NULL: nothing is to be set. */

@@ -42,6 +42,10 @@ must_check int offset_plan_of_file(struct cli *, const struct view *, const stru
 				   struct offset_plan *);
 /* CLI_UNSAFE, with a sentence, when the group has members, who would go on where they are. */
 must_check int offset_plan_may(struct cli *, const struct group_look *);
+/* For dry runs (dry_run.h): Read on the plan's topics; all that offset_plan_commit needs. */
+void offset_plan_check_topics(struct cli *, const struct offset_plan *);
+void offset_plan_check_permissions(struct cli *, const struct group_look *,
+				   const struct offset_plan *, int n);
 /* For n groups and their plans.  Returns an exit code, and sets the `code` of each step. */
 must_check int offset_plan_commit(struct cli *, const struct group_look *, struct offset_plan *,
 				  int n);

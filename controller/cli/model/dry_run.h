@@ -1,0 +1,13 @@
+/* dry_run.h - the permissions of a change whose dry run the command computes itself.
+ *
+ * A broker decides for the caller.  The first denial is reported and becomes the exit code, but the
+ * command goes on, so that a user who may only describe the cluster still sees the plan.  These do
+ * nothing where no ACLs can be checked: with --saved, with --controller, and on Apache Kafka. */
+#pragma once
+#include "common/meta/security/acls.h"
+#include "controller/cli/base/cli.h"
+
+void dry_run_require(struct cli *, enum acl_op, enum acl_type, struct str name);
+void dry_run_require_alter_cluster(struct cli *);
+/* For a deletion or a purge, which Delete on the cluster allows too. */
+void dry_run_require_deletion(struct cli *, struct str topic);
