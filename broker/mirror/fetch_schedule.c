@@ -5,7 +5,7 @@
 
 #include "broker/log/holes.h"
 #include "broker/mirror/fetch_priv.h"
-#include "broker/shard/partition/epoch_rows.h"
+#include "broker/shard/partition/epoch_list.h"
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/serve/append_mirrored.h"
 #include "broker/shard/tier/remote_lookup.h"
@@ -48,7 +48,7 @@ struct copy_view fetch_make_view(struct mirror_partition *mp)
 		.high_watermark = p->replica.high_watermark,
 		.compacted_to = find_compaction_bound(p),
 		.epochs = &p->epochs,
-		.last_epoch = epoch_rows_get_last(p),
+		.last_epoch = epoch_list_get_last(p),
 		.delete_retention_ms = is_source_compacted ? p->conf.delete_retention_ms : -1,
 		.gap_end = m->gap_end,
 		.is_new = end == 0 || (start == end && m->has_truncation &&

@@ -4,7 +4,7 @@
 
 #include "broker/mirror/fetch_priv.h"
 #include "broker/mirror/manager.h"
-#include "broker/shard/partition/epoch_rows.h"
+#include "broker/shard/partition/epoch_list.h"
 #include "broker/shard/partition/remote_range.h"
 #include "broker/shard/serve/append_mirrored.h"
 
@@ -112,7 +112,7 @@ static void fill_partition(struct arena *mem, const topic_row *topic, partition_
 	if (p->mirror)
 		fill_copier(mem, row, p->mirror);
 	row->source_epoch =
-		i32_max(row->source_epoch, p->mirroring.is_copy ? epoch_rows_get_last(p) : -1);
+		i32_max(row->source_epoch, p->mirroring.is_copy ? epoch_list_get_last(p) : -1);
 	fill_producers(mem, row, p);
 }
 

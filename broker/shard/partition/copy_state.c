@@ -8,7 +8,7 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/checkpoints.h"
 #include "broker/shard/partition/discard.h"
-#include "broker/shard/partition/epoch_rows.h"
+#include "broker/shard/partition/epoch_list.h"
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/partition_write.h"
@@ -97,7 +97,7 @@ void copy_state_adopt_last_epoch(struct partition *p, int32_t epoch, int64_t end
 {
 	if (epoch < 0 || p->state != PARTITION_OPEN || p->is_dropped || !p->mirroring.is_copy ||
 	    plog_start(p->log) != end || plog_end(p->log) != end ||
-	    epoch_rows_get_last(p) != EPOCH_NONE)
+	    epoch_list_get_last(p) != EPOCH_NONE)
 		return;
 	p->copy.emptied = (struct epoch_entry){ epoch, end };
 	p->epochs.version++;

@@ -38,7 +38,7 @@ bool copy_state_has_order(const struct partition *);
  * order out.  The order may have to wait, or the partition fail. */
 void copy_state_carry_out_order(struct partition *);
 void copy_state_note_dropped(struct partition *);
-/* From the leader, whose log ends at `end`.  A follower that began there has seen no batch. */
+/* For a log that began at `end` and has seen no batch: the epoch of its leader or its source. */
 void copy_state_adopt_last_epoch(struct partition *, int32_t epoch, int64_t end);
 
 /* Read-only, but its own producers' retries are recognized and their transactions end. */

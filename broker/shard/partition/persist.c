@@ -8,7 +8,7 @@
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/persist_now.h"
 #include "broker/shard/base/shard.h"
-#include "broker/shard/partition/epoch_rows.h"
+#include "broker/shard/partition/epoch_list.h"
 
 struct epochs_job {
 	struct job job;
@@ -47,12 +47,12 @@ void persist_begin_epoch(struct partition *p)
 /* Skipped while a write is under way: epochs_done looks again. */
 void persist_epochs(struct partition *p)
 {
-	struct epoch_rows rows;
+	struct epoch_list rows;
 	struct epochs_job *j;
 
 	if (persist_is_saved(p) || p->is_saving_epochs || p->is_swapping)
 		return;
-	rows = epoch_rows_get(p);
+	rows = epoch_list_get(p);
 	j = mem_alloc(sizeof(*j) + sizeof(j->rows[0]) * (size_t)rows.n);
 	j->job = (struct job){ .work = epochs_work, .done = epochs_done, .lane = LANE_BULK };
 	j->p = p;

@@ -8,7 +8,7 @@
 #include "broker/shard/partition/partition_rebuild.h"
 #include "broker/shard/partition/producer_rows.h"
 #include "broker/shard/base/shard.h"
-#include "broker/shard/partition/epoch_rows.h"
+#include "broker/shard/partition/epoch_list.h"
 #include "common/base/log.h"
 
 static enum err persist_producers_beside(struct partition *, const struct plog *, const char *dir);
@@ -27,7 +27,7 @@ bool persist_is_saved(const struct partition *p)
 
 enum err persist_epochs_now(struct partition *p)
 {
-	struct epoch_rows rows = epoch_rows_get(p);
+	struct epoch_list rows = epoch_list_get(p);
 	char dir[PARTITION_PATH_MAX];
 
 	if (persist_is_saved(p))

@@ -1,7 +1,7 @@
 /* producer_chunk.c - one chunk of the producer state that a leader sends to a follower: builds it,
  * and drops it when it is no longer needed. */
 #include "broker/log/format/producer_file.h"
-#include "broker/shard/partition/epoch_rows.h"
+#include "broker/shard/partition/epoch_list.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/partition/producer_rows.h"
 #include "broker/shard/serve/read.h"
@@ -42,7 +42,7 @@ void producer_sync_give(const struct partition *p, struct read_op *op, int32_t *
 		.end_offset = plog_end(p->log),
 		.next_id = n == *room && v[n - 1]->id < INT64_MAX ? v[n - 1]->id + 1 : -1,
 		.snapshot = { (const char *)(op->producers + 1), size },
-		.last_epoch = p->mirroring.is_copy ? epoch_rows_get_last(p) : EPOCH_NONE,
+		.last_epoch = p->mirroring.is_copy ? epoch_list_get_last(p) : EPOCH_NONE,
 	};
 	*room -= n;
 	mem_free(rows);

@@ -26,7 +26,7 @@ struct txn_orphan {
 struct txn_orphans { /* of a shard */
 	struct list all;
 	int64_t next_number;
-	int64_t coordinator_losses; /* the sum of the transaction log's loss epochs; see below */
+	int64_t coordinator_losses; /* the sum of the transaction log's loss epochs, and: */
 	struct uuid log_id;         /* of that topic, when it last existed */
 	int32_t n_replacements;     /* of that id since the start; each counts as a loss */
 	struct timer due; /* set when orphans were added */

@@ -23,7 +23,7 @@
 #include "broker/shard/dirs/removal.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/dirs/checkpoints.h"
-#include "broker/shard/partition/epoch_rows.h"
+#include "broker/shard/partition/epoch_list.h"
 #include "broker/shard/partition/persist.h"
 #include "common/base/log.h"
 
@@ -148,7 +148,7 @@ static void end_publish(struct move *m, enum err e)
 static struct move_swap *copy_state(const struct move *m)
 {
 	const struct partition *p = m->p;
-	struct epoch_rows epochs = epoch_rows_get(p);
+	struct epoch_list epochs = epoch_list_get(p);
 	struct move_swap *s = mem_alloc(sizeof(*s) + sizeof(s->epochs[0]) * (size_t)epochs.n);
 
 	s->dirs = p->shard->broker->dirs;
