@@ -84,7 +84,7 @@ def partitions_are_added_and_configs_changed_under_load():
 @test
 def many_topics():
     topics, partitions = (60 if SANITIZED else 500), 3
-    with Cluster() as c:
+    with Cluster(conf={"auto.create.topics.enable": "false"}) as c:    # or the producer brings deleted topics back
         def node(n, what):
             pid = c.nodes[n]["pid"]
             if what == "fds":
