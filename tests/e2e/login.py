@@ -159,9 +159,19 @@ def revocations_name_the_brokers_that_lack_them():
         c.pause(2)
         try:
             warnings = revoke("bob")
+            dry = c.weir("acls", "deny", "carol", "all", "cluster", "--dry-run", "-b", c.brokers[1]["address"]).stderr
         finally:
             c.resume(2)
         expect(all("not confirmed by broker 2." in said for said in warnings), warnings)
+        expect("not confirmed" not in dry, dry)
+
+
+@test
+def a_deny_for_a_super_user_gets_a_warning():
+    with Guarded("authorizer.class.name=weir\nsuper.users=User:ANONYMOUS;User:root\n") as c:
+        for user in ("root", "alice"):
+            said = c.weir("acls", "deny", user, "all", "topics/t-*").stderr
+            expect_eq("super.users" in said, user == "root", f"a warning for {user}: {said}")
 
 
 @test

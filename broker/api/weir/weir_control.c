@@ -211,6 +211,7 @@ static enum api_ret check_authz(struct req *q, const Weir__CheckAuthz *m)
 	v = authz_decide(q, &ask);
 	said.allowed = v.is_allowed || (m->is_for_caller && !authz_applies(q));
 	said.has_is_broker_user = said.is_broker_user = is_broker_user(q, ask.principal);
+	said.has_is_super_user = said.is_super_user = v.why == AUTHZ_SUPER;
 	said.enforced = has_authorizer(q) && !q->shard->broker->conf->authz_report_only;
 	said.why = forward_z(q, str_of(authz_why_text(&v)));
 	if (v.acl) {

@@ -25,4 +25,5 @@ void permission_note_print(struct cli *cli, const char *operation, const char *k
 	fprintf(stderr, "weir acls allow %s %s %s\n",
 		text_of_user(cli, local_quoted(cli, get_principal(cli))), operation,
 		text_of_user(cli, local_quoted(cli, resource)));
+	fputs("note: if an ACL denies it, that ACL must go too; see: weir acls explain\n", stderr);
 }
