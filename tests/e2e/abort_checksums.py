@@ -145,7 +145,8 @@ def old_or_torn_checksums_and_a_move_cause_no_replay():
         to = Path(d, "b" if c.log_dir().parent.name == "a" else "a")
         call(c, "AlterReplicaLogDirs", 2, dirs=[{"path": str(to), "topics": [{"name": "t", "partitions": [0]}]}])
         checksums = to / "t-0" / "abort-checksums"
-        wait_for(checksums.exists, 60, "the move")
+        # A kill before the original is renamed would leave it in the trash.
+        wait_for(lambda: list(Path(d).glob("*/t-0/abort-checksums")) == [checksums], 60, "the move")
         old = checksums.read_bytes()
         c.kill(1)
         start(c)
