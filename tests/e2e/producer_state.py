@@ -6,9 +6,10 @@ import sys
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import mirror
 from lib.clients import producer, send_ok
-from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib.msg import call
 from mirror_copy import append, begin_transaction, make_batch, produce, read_committed, start_mirror, wait_range
+from restored_broker import stop
 from transactions import WAIT
 
 OUT_OF_ORDER = 45
@@ -137,6 +138,30 @@ def a_transaction_whose_state_topic_was_deleted_is_aborted():
         begin_transaction(c, "y", b"next").commit_transaction(WAIT)
         expect_committed(c, [b"next"])
         lost.purge()
+
+
+@test
+def a_transaction_that_was_lost_without_a_trace_is_aborted_when_it_is_overdue():
+    """Its leader is stopped while the coordinators' topic is replaced, so it sees no change."""
+    timeout_ms = int(5000 * PATIENCE)
+    conf = {**SMALL, "transaction.max.timeout.ms": timeout_ms, "transaction.state.log.replication.factor": 1,
+            "transaction.state.log.min.isr": 1, "transaction.state.log.num.partitions": 1}
+    with Cluster(brokers=2, conf=conf) as c:
+        lost, later = (producer(c, transactional_id=name, transaction_timeout_ms=timeout_ms, socket_timeout_ms=timeout_ms,
+                                message_timeout_ms=timeout_ms) for name in "xy")
+        lost.init_transactions(WAIT)
+        leader = 3 - c.wait_leader("__transaction_state")
+        c.create("t", [[leader]])
+        begin(lost, b"lost")
+        stop(c, leader)
+        c.weir("topics", "delete", "__transaction_state", "--force", "--yes")
+        later.init_transactions(WAIT)
+        c.restart(leader)
+        c.wait_leader("t")
+        begin(later, b"next")
+        later.commit_transaction(WAIT)
+        expect_committed(c, [b"next"])
+        expect(WARNING in c.log_text(leader), "the leader has not aborted it")
 
 
 def get_producer_id(c):

@@ -180,6 +180,7 @@ struct partition {
 	struct handover handover; /* who led before (succession.h) */
 	int32_t lost_epoch; /* of the last unclean election; 0: none */
 	int64_t checked_coordinator_losses; /* txn_orphans.h */
+	int64_t watched_end, watched_ms;    /* the same: this leader's log end at that time */
 	struct following follow;
 	struct reconcile reconcile;
 	struct report *report;  /* of what it lost, or NULL (replica_report.h) */

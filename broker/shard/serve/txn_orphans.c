@@ -92,6 +92,13 @@ static bool missed_coordinator_loss(const struct partition *p)
 	       p->checked_coordinator_losses != get_orphans(p)->coordinator_losses;
 }
 
+/* A mirror and the restore of a backup bring their own markers. */
+static bool may_have_orphans(const struct partition *p, const struct image_topic *t)
+{
+	return t && get_orphans(p) && (!p->is_read_only || copy_state_is_sealed(p)) &&
+	       !restore_is_running(image_topic_config(t, STR(RESTORE_CONFIG)));
+}
+
 void txn_orphans_find(struct partition *p)
 {
 	const struct image_topic *t = image_topic_by_id(p->shard->image, p->topic_id);
@@ -102,10 +109,7 @@ void txn_orphans_find(struct partition *p)
 	txn_orphans_forget(p, KERR_NONE);
 	if (t && missed_coordinator_loss(p))
 		intact_epoch = INT32_MAX;
-	/* A mirror and the restore of a backup bring their own markers. */
-	if ((intact_epoch == 0 && !has_remote_txns) || !get_orphans(p) ||
-	    (p->is_read_only && !copy_state_is_sealed(p)) ||
-	    restore_is_running(image_topic_config(t, STR(RESTORE_CONFIG))))
+	if ((intact_epoch == 0 && !has_remote_txns) || !may_have_orphans(p, t))
 		return;
 	if (partition_know_producers(p)) {
 		add_orphan(p, &(struct producer_entry){ .id = -1, .txn_first_offset = -1 });
@@ -122,6 +126,32 @@ void txn_orphans_find(struct partition *p)
 
 		if (e->txn_first_offset >= 0 &&
 		    epoch_cache_at(&p->epochs, e->txn_first_offset) < intact_epoch &&
+		    !txn_orphans_block(p, e->id))
+			add_orphan(p, e);
+	}
+}
+
+/* By this leader's own clock: the producers choose the timestamps of their records. */
+void txn_orphans_find_overdue(struct partition *p)
+{
+	int64_t first_open = producers_first_open(&p->producers), now_ms;
+
+	if (first_open < 0 || !partition_is_leader(p))
+		return;
+	now_ms = env_mono_ms(p->shard->env);
+	if (first_open >= p->watched_end ||
+	    !may_have_orphans(p, image_topic_by_id(p->shard->image, p->topic_id))) {
+		p->watched_end = plog_end(p->log);
+		p->watched_ms = now_ms;
+	}
+	if (now_ms - p->watched_ms < p->shard->broker->conf->txn_timeout_max_ms ||
+	    partition_know_producers(p))
+		return;
+	p->watched_ms = now_ms;
+	MAP_FOR (slot, &p->producers.by_id) {
+		const struct producer_entry *e = slot->value;
+
+		if (e->txn_first_offset >= 0 && e->txn_first_offset < p->watched_end &&
 		    !txn_orphans_block(p, e->id))
 			add_orphan(p, e);
 	}
@@ -150,6 +180,7 @@ void txn_orphans_forget(struct partition *p, enum kerr e)
 	struct txn_orphans *orphans = get_orphans(p);
 
 	(void)e;
+	p->watched_end = 0;
 	if (!orphans)
 		return;
 	LIST_FOR (o, &orphans->all, struct txn_orphan, node)

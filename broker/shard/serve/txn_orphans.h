@@ -1,6 +1,7 @@
 /* txn_orphans.h - open transactions whose marker may never come, because they began before their
  * log was restored or lost its end.  The producer's next marker would end them with the outcome of
- * another transaction.  So may any open transaction after the coordinators' log has lost records.
+ * another transaction.  So may any open transaction after the coordinators' log has lost records,
+ * and one that outlasts transaction.max.timeout.ms, since not every such loss leaves a trace.
  *
  * Each new leader finds them in its log, and refuses their producers' batches and markers with a
  * retriable error until it knows the outcome (broker/coord/txn/orphan_resolver.h).  The remote
@@ -33,6 +34,7 @@ struct txn_orphans { /* of a shard */
 };
 
 void txn_orphans_find(struct partition *);
+void txn_orphans_find_overdue(struct partition *); /* called periodically */
 void txn_orphans_note_image(struct shard *);
 void txn_orphans_resume(struct partition *); /* a marker may have waited for the log */
 void txn_orphans_forget(struct partition *, enum kerr);

@@ -15,6 +15,7 @@
 #include "broker/shard/tasks/scrubbing.h"
 #include "broker/shard/tasks/service_check.h"
 #include "broker/shard/base/shard.h"
+#include "broker/shard/serve/txn_orphans.h"
 #include "broker/shard/tasks/file_checks.h"
 #include "broker/shard/tier/local_log.h"
 #include "broker/shard/tier/local_retention.h"
@@ -95,6 +96,7 @@ static void care(struct partition *p, void *arg)
 	if (s->care_forgets && discard_is_allowed(p, DISCARD_EXPIRED))
 		producers_expire(&p->producers, env_wall_ms(s->env),
 				 s->retention.v[RETENTION_PRODUCER_MS]);
+	txn_orphans_find_overdue(p);
 	look_after(p, s->care_retains || local_retention_is_restoring(p));
 	if (p->state == PARTITION_OPEN)
 		scrubbing_care(p);
