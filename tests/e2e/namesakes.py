@@ -94,5 +94,23 @@ def what_was_on_its_way_for_another_topic_is_removed():
         expect_eq([line for line in c.log_text(1).splitlines() if " ERROR " in line], [], "errors")
 
 
+@test
+def undelete_takes_the_later_topic_although_a_paused_broker_removed_the_earlier_one_last():
+    with Cluster(brokers=2) as c:
+        c.bootstrap = c.brokers[2]["address"]
+        written(c, b"earlier")
+        c.pause(1)
+        try:
+            c.weir("topics", "delete", "t", "--yes")
+            c.create("t", [[2]])
+            send_ok(producer(c), "t", b"later")
+            c.weir("topics", "delete", "t", "--yes")
+        finally:
+            c.resume(1)
+        wait_for(lambda: len(c.json("trash", "list", check=False)["items"]) == 2, 60, "both topics in the trash")
+        c.weir("topics", "undelete", "t")
+        expect_eq(values(c, "t"), [b"later"], "the restored records")
+
+
 if __name__ == "__main__":
     main()

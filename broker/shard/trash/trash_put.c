@@ -170,6 +170,8 @@ static Weir__TrashEntry describe_replica(const struct partition *p, Weir__TrashR
 	e.leader_epoch = p->replica.leader_epoch;
 	e.has_compacted = true;
 	e.compacted = p->conf.is_compacted;
+	e.has_metadata_offset = reason == WEIR__TRASH_REASON__TRASH_TOPIC_DELETED;
+	e.metadata_offset = e.has_metadata_offset ? p->shard->image_before : 0;
 	e.has_copied_end = p->mirroring.was_copy;
 	e.copied_end = p->mirroring.is_copy ? INT64_MAX : p->mirroring.copied_end;
 	if (p->state == PARTITION_OPEN)

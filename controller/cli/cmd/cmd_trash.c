@@ -376,7 +376,15 @@ static int cmd_trash_restore(struct cli *cli)
 }
 
 /* Clients often create a deleted topic again by asking for it: one that never had a record is
- * taken only if there is no other. */
+ * taken only if there is no other.  `item` has the later time, which may only mean that a broker
+ * was paused. */
+static bool is_preferred(const struct trash_item *item, const struct trash_item *other)
+{
+	if (trash_plan_has_records(item) != trash_plan_has_records(other))
+		return trash_plan_has_records(item);
+	return item->metadata_offset == 0 || item->metadata_offset >= other->metadata_offset;
+}
+
 static int undelete_last(struct cli *cli, const struct view *v, struct trash_list *list)
 {
 	const struct trash_item *last = NULL;
@@ -385,10 +393,7 @@ static int undelete_last(struct cli *cli, const struct view *v, struct trash_lis
 	for (const struct trash_item *item = list->items; item < list->items + list->n_items;
 	     item++)
 		if (item->kind == TRASH_KIND_TOPIC && !is_topic_back(v, item)) {
-			last = !last || trash_plan_has_records(item) ||
-					       !trash_plan_has_records(last)
-				       ? item
-				       : last;
+			last = !last || is_preferred(item, last) ? item : last;
 			n++;
 		}
 	if (code)

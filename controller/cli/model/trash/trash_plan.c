@@ -121,6 +121,7 @@ int32_t trash_plan_items(struct arena *mem, struct trash_copy *v, int32_t n,
 			snprintf(item->id, sizeof(item->id), "%08x", hash_key(&key));
 		}
 		item->n_copies++;
+		item->metadata_offset = i64_max(item->metadata_offset, e->metadata_offset);
 		item->newest = is_newer(e, item->newest) ? e : item->newest;
 		item->n_partitions =
 			i32_max(item->n_partitions,

@@ -20,6 +20,7 @@ struct trash_item {
 	enum trash_kind kind;
 	struct uuid topic_id;
 	const Weir__TrashEntry *newest;
+	int64_t metadata_offset;         /* the highest of its entries */
 	const struct trash_copy *copies; /* by partition, broker and start */
 	int32_t n_copies, n_partitions;
 	/* Instead of the longest run of records: the first that reaches `at`, or else the last. */
