@@ -62,6 +62,11 @@ void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 		cmd.delete_topics = q->delete_topics;
 		by.applied_timeout_ms = q->delete_topics->timeout_ms;
 		break;
+	case WEIR__REQUEST__BODY_CHECK_DELETE_TOPICS:
+		cmd.kind = CTL_DELETE_TOPICS;
+		cmd.delete_topics = q->check_delete_topics;
+		cmd.is_check = true;
+		break;
 	case WEIR__REQUEST__BODY_CREATE_PARTITIONS:
 		cmd.kind = CTL_CREATE_PARTITIONS;
 		cmd.create_partitions = q->create_partitions;

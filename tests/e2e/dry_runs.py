@@ -55,6 +55,35 @@ def changes_of_the_cluster_need_their_permission():
                     "brokers drain 1", "brokers fence 3"]
         expect_denied_until(c, login, [(command, False) for command in commands], "alter cluster")
 
+        c.create("moving", [[2]])
+        p = producer(c)
+        for _ in range(8):
+            send_ok(p, "moving", bytes(500000))
+        c.weir("replicas", "reassign", "--topics", "moving", "--to", "3", "--throttle", "1KB/s", "--no-wait")
+        c.kill(1)
+        unregister = "brokers unregister 1 --keep-replicas"
+        wait_for(lambda: not c.weir(*unregister.split(), "--dry-run", check=False).returncode, 30, "the fencing")
+        expect_denied_until(c, login, [("replicas cancel", False), (unregister, True)], "alter cluster")
+
+
+@test
+def deletions_that_the_controller_refuses_are_predicted():
+    def expect_refused(c, topic, reason):
+        for flag in ("--dry-run", "--yes"):
+            done = c.weir("topics", "delete", topic, flag, check=False)
+            expect(done.returncode == 1 and reason in done.stderr, f"{topic} {flag}: {done.stdout}{done.stderr}")
+
+    with Cluster(brokers=1, controller_conf={"delete.topic.enable": "false"}) as c:
+        c.create("t", rf=1)
+        expect_refused(c, "t", "delete.topic.enable")
+    with Cluster(brokers=1, conf=CONF) as c:
+        c.create("t", rf=1)
+        wait_for(lambda: not c.weir("groups", "reset-offsets", "g", "t", "--to", "0", "--yes", check=False).returncode,
+                 60, "the coordinator")
+        expect_refused(c, "__consumer_offsets", "--force")
+        c.weir("topics", "delete", "t", "__consumer_offsets", "--force", "--dry-run")
+        c.weir("topics", "describe", "t", "__consumer_offsets")
+
 
 @test
 def changes_of_records_and_offsets_need_their_permissions():

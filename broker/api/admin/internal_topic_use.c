@@ -35,7 +35,7 @@ struct use_check {
 /* NULL: the request does not name the topic, or needs no check for it. */
 static Weir__DeleteTopic *find_deletion(const struct use_check *c)
 {
-	const Weir__DeleteTopics *m = c->forward->request->delete_topics;
+	const Weir__DeleteTopics *m = get_topic_deletions(c->forward->request);
 	const struct image_topic *t =
 		image_topic_named(c->forward->q->image, str_of(internal_topics[c->topic].name));
 

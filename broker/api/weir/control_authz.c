@@ -2,6 +2,7 @@
 #include "broker/api/weir/control_authz.h"
 
 #include "broker/api/admin/group_configs.h"
+#include "broker/api/admin/internal_topic_use.h"
 #include "broker/api/forward.h"
 #include "broker/api/security/visibility.h"
 #include "common/base/uuid_pb.h"
@@ -103,6 +104,7 @@ bool control_admit(struct req *q, const Weir__Request *m, struct refusal *why)
 	case WEIR__REQUEST__BODY_CHECK_REASSIGNMENT: return needs_cluster(q, ACL_DESCRIBE, why);
 	case WEIR__REQUEST__BODY_CREATE_TOPICS:
 	case WEIR__REQUEST__BODY_DELETE_TOPICS:
+	case WEIR__REQUEST__BODY_CHECK_DELETE_TOPICS:
 	case WEIR__REQUEST__BODY_CREATE_PARTITIONS: return may_change_topics(q, m, why);
 	default: return needs_cluster(q, ACL_ALTER, why);
 	}
@@ -124,6 +126,7 @@ static bool may_delete(struct req *q, const Weir__DeleteTopic *m, struct refusal
 /* A right on the cluster does for all topics. */
 static bool may_change_topics(struct req *q, const Weir__Request *m, struct refusal *why)
 {
+	const Weir__DeleteTopics *deletions = get_topic_deletions(m);
 	bool ok = true;
 
 	if (m->body_case == WEIR__REQUEST__BODY_CREATE_TOPICS &&
@@ -135,10 +138,9 @@ static bool may_change_topics(struct req *q, const Weir__Request *m, struct refu
 		for (size_t i = 0; ok && i < m->create_topics->n_topics; i++)
 			ok = !m->create_topics->topics[i]->restored ||
 			     needs_cluster(q, ACL_ALTER, why);
-	if (m->body_case == WEIR__REQUEST__BODY_DELETE_TOPICS &&
-	    !authz_allows(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER))
-		for (size_t i = 0; ok && i < m->delete_topics->n_topics; i++)
-			ok = may_delete(q, m->delete_topics->topics[i], why);
+	if (deletions && !authz_allows(q, ACL_DELETE, ACL_CLUSTER, ACL_THE_CLUSTER))
+		for (size_t i = 0; ok && i < deletions->n_topics; i++)
+			ok = may_delete(q, deletions->topics[i], why);
 	if (m->body_case == WEIR__REQUEST__BODY_CREATE_PARTITIONS)
 		for (size_t i = 0; ok && i < m->create_partitions->n_topics; i++)
 			ok = needs(q, ACL_ALTER, ACL_TOPIC,

@@ -84,7 +84,7 @@ enum api_ret handle_weir_control(struct req *q)
 	f = forward_new(q, m->body_case, WAIT_MS);
 	f->request = m;
 	f->call.is_look = is_look(m);
-	if (m->body_case == WEIR__REQUEST__BODY_DELETE_TOPICS)
+	if (get_topic_deletions(m))
 		return forward_topic_deletion(f, answer);
 	return forward_go(f, answer);
 }
@@ -152,6 +152,7 @@ static bool is_for_tools(const Weir__Request *m)
 	case WEIR__REQUEST__BODY_HOLD_BROKER:
 	case WEIR__REQUEST__BODY_DRAIN_BROKER:
 	case WEIR__REQUEST__BODY_CHECK_REASSIGNMENT:
+	case WEIR__REQUEST__BODY_CHECK_DELETE_TOPICS:
 	case WEIR__REQUEST__BODY_DESCRIBE_QUORUM:
 	case WEIR__REQUEST__BODY_CHECK_ADD_VOTER:
 	case WEIR__REQUEST__BODY_CHECK_REMOVE_VOTER:
@@ -210,7 +211,8 @@ static enum api_ret check_authz(struct req *q, const Weir__CheckAuthz *m)
 	}
 	v = authz_decide(q, &ask);
 	said.allowed = v.is_allowed || (m->is_for_caller && !authz_applies(q));
-	said.has_is_broker_user = said.is_broker_user = is_broker_user(q, ask.principal);
+	said.has_is_broker_user = true;
+	said.is_broker_user = is_broker_user(q, ask.principal);
 	said.has_is_super_user = said.is_super_user = v.why == AUTHZ_SUPER;
 	said.enforced = has_authorizer(q) && !q->shard->broker->conf->authz_report_only;
 	said.why = forward_z(q, str_of(authz_why_text(&v)));

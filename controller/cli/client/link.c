@@ -386,9 +386,14 @@ const char *link_refusal(const struct cli *cli)
 	return cli->link ? cli->link->refusal : NULL;
 }
 
+bool link_is_to_weir(const struct cli *cli)
+{
+	return cli->link && !cli->link->is_orphan;
+}
+
 bool link_is_to_broker(const struct cli *cli)
 {
-	return cli->link && !cli->link->target.is_controller && !cli->link->is_orphan;
+	return link_is_to_weir(cli) && !cli->link->target.is_controller;
 }
 
 bool link_is_to_kafka(const struct cli *cli)

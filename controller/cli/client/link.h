@@ -57,7 +57,8 @@ must_check enum err link_send_direct(struct cli *, struct cli_link *, const Weir
 /* When no controller decides: what the last one that our broker reached said of it.  NULL: none was
  * reached, or one decides. */
 const char *link_refusal(const struct cli *);
-bool link_is_to_broker(const struct cli *); /* of Weir, and through it to a controller */
+bool link_is_to_weir(const struct cli *);   /* to a controller, directly or through a broker */
+bool link_is_to_broker(const struct cli *); /* the latter */
 bool link_is_to_kafka(const struct cli *); /* its views never have a controller */
 /* Forgets a broker that reached no controller: there may be one by now. */
 void link_refresh(struct cli *);

@@ -8,6 +8,7 @@
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/requests.h"
 #include "controller/cli/client/view.h"
+#include "controller/cli/model/stale_access.h"
 
 #include <stdio.h>
 
@@ -163,19 +164,6 @@ static void tell(struct cli *cli, const Weir__AlterAcls *asked, const Weir__AclR
 	out_end(&o);
 }
 
-static void warn_of_super_user(struct cli *cli, const struct acl *a)
-{
-	Weir__Response *response;
-
-	if (link_is_to_broker(cli) &&
-	    !link_poll(cli, judge_request(cli, a->principal.at, a->op, a), &response) &&
-	    response->body_case == WEIR__RESPONSE__BODY_AUTHZ_VERDICT &&
-	    response->authz_verdict->is_super_user)
-		fprintf(stderr,
-			"warning: %s is in the brokers' super.users, so no ACL restricts it\n",
-			text_of_user_str(cli, a->principal));
-}
-
 static int add(struct cli *cli, enum acl_permission permission)
 {
 	Weir__AclRecord rows[ACLS_OPS_MAX], *list[ACLS_OPS_MAX];
@@ -203,7 +191,7 @@ static int add(struct cli *cli, enum acl_permission permission)
 	tell(cli, &m, said);
 	note_if_idle(cli);
 	if (permission == ACL_DENY)
-		warn_of_super_user(cli, &a);
+		stale_access_warn_of_super_user(cli, a.principal.at);
 	return CLI_OK;
 }
 

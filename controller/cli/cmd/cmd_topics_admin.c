@@ -205,6 +205,43 @@ static int confirm_all(struct cli *cli)
 	return code;
 }
 
+static Weir__DeleteTopics *build_delete(struct cli *cli)
+{
+	Weir__DeleteTopics *m = arena_must(&cli->mem, sizeof(*m));
+
+	weir__delete_topics__init(m);
+	m->topics = arena_must(&cli->mem, (size_t)cli->n_args * sizeof(*m->topics));
+	for (int i = 0; i < cli->n_args; i++) {
+		Weir__DeleteTopic *t = m->topics[i] = arena_must(&cli->mem, sizeof(*t));
+
+		weir__delete_topic__init(t);
+		t->has_may_delete_internal = t->may_delete_internal = cli_switch(cli, "force");
+		t->name = z_of(cli, cli->args[i]);
+	}
+	m->n_topics = (size_t)cli->n_args;
+	m->has_timeout_ms = true;
+	m->timeout_ms = cli_wait_ms(cli);
+	return m;
+}
+
+/* The metadata does not show delete.topic.enable, nor whether an internal topic is in use. */
+static void add_controller_refusals(struct cli *cli, Weir__TopicResults *results)
+{
+	Weir__Request request = WEIR__REQUEST__INIT;
+	Weir__Response *response;
+
+	request.body_case = WEIR__REQUEST__BODY_CHECK_DELETE_TOPICS;
+	request.check_delete_topics = build_delete(cli);
+	response = dry_run_send_check(cli, &request);
+	if (!response || response->body_case != WEIR__RESPONSE__BODY_TOPICS ||
+	    response->topics->n_topics != results->n_topics)
+		return;
+	for (size_t i = 0; i < results->n_topics; i++) {
+		results->topics[i]->code = response->topics->topics[i]->code;
+		results->topics[i]->message = response->topics->topics[i]->message;
+	}
+}
+
 /* --dry-run: the topics that would be deleted, and the clients that use them. */
 static int tell_delete(struct cli *cli)
 {
@@ -238,6 +275,7 @@ static int tell_delete(struct cli *cli)
 		trash_remote_warn_of_deletion(cli, v.image, cli->args[i]);
 	}
 	topic_users_load(cli, &v, &users);
+	add_controller_refusals(cli, &results);
 	response.body_case = WEIR__RESPONSE__BODY_TOPICS;
 	response.topics = &results;
 	code = report_with_users(cli, "would be deleted", &response,
@@ -250,7 +288,6 @@ static int tell_delete(struct cli *cli)
 
 int cmd_topics_delete(struct cli *cli)
 {
-	Weir__DeleteTopics delete = WEIR__DELETE_TOPICS__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
 	Weir__Response *response;
 	int code = cli_switch(cli, "dry-run") ? CLI_OK : confirm_all(cli);
@@ -259,19 +296,8 @@ int cmd_topics_delete(struct cli *cli)
 		return code;
 	if (cli_switch(cli, "dry-run"))
 		return tell_delete(cli);
-	delete.topics = arena_must(&cli->mem, (size_t)cli->n_args * sizeof(*delete.topics));
-	for (int i = 0; i < cli->n_args; i++) {
-		Weir__DeleteTopic *t = delete.topics[i] = arena_must(&cli->mem, sizeof(*t));
-
-		weir__delete_topic__init(t);
-		t->has_may_delete_internal = t->may_delete_internal = cli_switch(cli, "force");
-		t->name = z_of(cli, cli->args[i]);
-	}
-	delete.n_topics = (size_t)cli->n_args;
-	delete.has_timeout_ms = true;
-	delete.timeout_ms = cli_wait_ms(cli);
 	request.body_case = WEIR__REQUEST__BODY_DELETE_TOPICS;
-	request.delete_topics = &delete;
+	request.delete_topics = build_delete(cli);
 	if ((code = link_call(cli, &request, "delete topics", &response)))
 		return code;
 	code = report(cli, "deleted", response,

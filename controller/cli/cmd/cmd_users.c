@@ -1,15 +1,13 @@
 /* cmd_users.c - weir users list, add, password, remove.
  *
  * A user gets a credential for each hash, so that clients may ask for either. */
-#include "common/meta/security/acls.h"
 #include "common/wire/kerr.h"
 #include "controller/cli/commands.h"
 #include "controller/cli/base/confirm.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/model/users.h"
-#include "controller/cli/client/link.h"
-#include "controller/cli/client/requests.h"
 #include "controller/cli/client/view.h"
+#include "controller/cli/model/stale_access.h"
 
 #include <stdio.h>
 
@@ -45,24 +43,6 @@ static int cmd_users_list(struct cli *cli)
 	return CLI_OK;
 }
 
-/* Stored users do not apply to that name on the inter-broker listener. */
-static void warn_of_broker_user(struct cli *cli, const char *user)
-{
-	const Weir__Request *request =
-		requests_build_check_authz(&cli->mem, arena_printf(&cli->mem, "User:%s", user).at,
-					   ACL_ALL, ACL_CLUSTER, ACL_THE_CLUSTER.at);
-	Weir__Response *response;
-
-	if (link_is_to_broker(cli) && !link_poll(cli, request, &response) &&
-	    response->body_case == WEIR__RESPONSE__BODY_AUTHZ_VERDICT &&
-	    response->authz_verdict->is_broker_user)
-		fprintf(stderr,
-			"warning: the brokers authenticate to each other as %s. The inter-broker "
-			"listener still accepts the password in their JAAS configuration, with all "
-			"permissions; see \"Changing the brokers' password\" in credentials.md\n",
-			text_of_user(cli, user));
-}
-
 /* A user has one result for each change; the first is reported. */
 static int tell(struct cli *cli, const struct user_change *v, int n, const Weir__UserResults *said,
 		const char *result, bool had_password)
@@ -90,7 +70,7 @@ static int tell(struct cli *cli, const struct user_change *v, int n, const Weir_
 		else if (out_is_for_people(cli))
 			printf("user %s %s\n", text_of_user(cli, v[i].name), result);
 		if (!r->code && had_password)
-			warn_of_broker_user(cli, v[i].name);
+			stale_access_warn_of_broker_user(cli, v[i].name);
 	}
 	if (out_is_for_people(cli))
 		out_drop(&o);

@@ -115,8 +115,8 @@ int acls_change(struct cli *cli, Weir__AlterAcls *m, const char *what, Weir__Acl
 	if (response->body_case != WEIR__RESPONSE__BODY_ACLS)
 		return link_fail_unexpected(cli, what);
 	*out = response->acls;
-	if (!m->validate_only)
-		stale_access_warn(cli);
+	if (!m->validate_only && !cli->tool)
+		stale_access_warn_of_brokers(cli);
 	for (size_t i = 0; !code && i < (*out)->n_created; i++)
 		if ((*out)->created[i]->code != KERR_NONE)
 			code = cli_fail_code(cli, (*out)->created[i]->code,

@@ -12,24 +12,44 @@ static bool is_checking(const struct cli *cli)
 	return !cli->is_dry_run_decided && link_is_to_broker(cli);
 }
 
+Weir__Response *dry_run_send_check(struct cli *cli, const Weir__Request *request)
+{
+	Weir__Response *response;
+	enum err e;
+
+	if (cli->late_code || !link_is_to_weir(cli))
+		return NULL;
+	if (!(e = link_poll(cli, request, &response)))
+		return response;
+	if (e == ERR_REFUSED)
+		fputs("note: the cluster did not check the change; its nodes may be older than "
+		      "this "
+		      "command\n",
+		      stderr);
+	else
+		cli->late_code = cli_fail(cli, CLI_UNREACHABLE,
+					  "the change could not be checked: %s", err_text(e));
+	return NULL;
+}
+
 /* NULL: it is allowed, or cannot be checked.  A broker of 0.3.0 names no principal, because it has
  * decided for the empty one. */
 static const Weir__AuthzVerdict *find_denial(struct cli *cli, enum acl_op op, enum acl_type type,
 					     struct str name)
 {
-	const Weir__Request *request =
-		requests_build_check_authz(&cli->mem, NULL, (int)op, (int)type, cli_z(cli, name));
-	const Weir__AuthzVerdict *verdict = NULL;
-	Weir__Response *response;
+	const Weir__Response *response =
+		dry_run_send_check(cli, requests_build_check_authz(&cli->mem, NULL, (int)op,
+								   (int)type, cli_z(cli, name)));
+	const Weir__AuthzVerdict *verdict =
+		response && response->body_case == WEIR__RESPONSE__BODY_AUTHZ_VERDICT
+			? response->authz_verdict
+			: NULL;
 
-	if (!link_poll(cli, request, &response) &&
-	    response->body_case == WEIR__RESPONSE__BODY_AUTHZ_VERDICT)
-		verdict = response->authz_verdict;
 	if (verdict && verdict->enforced && verdict->principal)
 		return verdict->allowed ? NULL : verdict;
-	if (!verdict || verdict->enforced)
+	if (verdict && verdict->enforced)
 		fputs("note: your permissions for the change were not checked: the broker is older "
-		      "than this command, or did not respond\n",
+		      "than this command\n",
 		      stderr);
 	cli->is_dry_run_decided = true;
 	return NULL;

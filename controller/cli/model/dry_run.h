@@ -4,8 +4,13 @@
  * command goes on, so that a user who may only describe the cluster still sees the plan.  These do
  * nothing where no ACLs can be checked: with --saved, with --controller, and on Apache Kafka. */
 #pragma once
+#include "cluster/rpc.pb-c.h"
 #include "common/meta/security/acls.h"
 #include "controller/cli/base/cli.h"
+
+/* Sends a request that only checks.  NULL: the dry run has failed already, or does so now because
+ * no response came, or the cluster cannot check it; all of that has been reported. */
+Weir__Response *dry_run_send_check(struct cli *, const Weir__Request *);
 
 void dry_run_require(struct cli *, enum acl_op, enum acl_type, struct str name);
 void dry_run_require_alter_cluster(struct cli *);

@@ -56,6 +56,7 @@ int users_change(struct cli *cli, const struct user_change *v, int n, const Weir
 	    response->users->n_users != (size_t)n)
 		return link_fail_unexpected(cli, "change users");
 	*out = response->users;
-	stale_access_warn(cli);
+	if (!cli->tool)
+		stale_access_warn_of_brokers(cli);
 	return CLI_OK;
 }
