@@ -180,8 +180,8 @@ static int64_t find_valid_end(const struct share_leader *l)
 		end = partition_find_epoch_end(p, now->unverified_epoch - 1);
 	if (former_end >= 0 && (end.start_offset < 0 || former_end < end.start_offset))
 		end.start_offset = former_end;
-	return log_cuts_lower(&now->cuts, l->former_epoch,
-			      end.start_offset < 0 ? p->replica.log_end : end.start_offset);
+	return mirror_lower_position(now, l->former_epoch,
+				     end.start_offset < 0 ? p->replica.log_end : end.start_offset);
 }
 
 static bool is_state_ahead(const struct share_leader *l)

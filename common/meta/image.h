@@ -71,7 +71,7 @@ struct image_mirroring { /* PartitionMirroring of records.proto; zeroed: never a
 	bool is_copy, has_truncation;
 	bool was_copy; /* now or earlier */
 	int32_t order_epoch;
-	int64_t copied_end, truncate_offset, gap_end, began_ms;
+	int64_t copied_end, truncate_offset, gap_end, began_ms, source_start;
 };
 struct image_partition {
 	struct image_ids replicas, isr, adding, removing, elr, last_known_elr;

@@ -79,6 +79,7 @@ struct image_mirroring mirroring_read(const Weir__PartitionMirroring *r)
 	m.copied_end = r->copied_end;
 	m.gap_end = r->gap_end;
 	m.began_ms = r->began_ms;
+	m.source_start = r->source_start;
 	m.has_truncation = r->truncate_offset >= 0;
 	if (m.has_truncation) {
 		m.truncate_offset = r->truncate_offset;
@@ -98,6 +99,8 @@ Weir__PartitionMirroring mirroring_record(const struct image_mirroring *m)
 	r.gap_end = m->gap_end;
 	r.has_began_ms = m->began_ms != 0;
 	r.began_ms = m->began_ms;
+	r.has_source_start = m->source_start != 0;
+	r.source_start = m->source_start;
 	r.has_truncate_offset = r.has_order_epoch = m->has_truncation;
 	if (m->has_truncation) {
 		r.truncate_offset = m->truncate_offset;

@@ -288,3 +288,18 @@ void mirror_explain_read_only(const struct image_topic *t, char *out, size_t cap
 			    mirror, mirror);
 	}
 }
+
+/* A failover can come before the copy has reached the source's start. */
+int64_t mirroring_get_vacated_end(const struct image_mirroring *m)
+{
+	return m->is_copy ? m->source_start : i64_min(m->source_start, m->copied_end);
+}
+
+int64_t mirror_lower_position(const struct image_partition *p, int32_t epoch, int64_t offset)
+{
+	int64_t lowered = log_cuts_lower(&p->cuts, epoch, offset);
+
+	if (lowered < p->mirroring.truncate_offset)
+		return lowered;
+	return i64_max(lowered, i64_min(offset, mirroring_get_vacated_end(&p->mirroring)));
+}

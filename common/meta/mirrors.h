@@ -55,3 +55,9 @@ bool mirror_allows_deletion(const struct image *, const struct image_topic *, ch
 /* The image's rows as messages, which borrow their memory. */
 Weir__MirrorTopicRecord mirror_topic_record(const struct image_topic *);
 Weir__PartitionMirroring mirroring_record(const struct image_mirroring *);
+
+/* The end of the offsets that the last truncation has left without records. */
+int64_t mirroring_get_vacated_end(const struct image_mirroring *);
+/* log_cuts_lower for the position of a group.  It does not end among those offsets: a consumer
+ * would find it out of range, and by default skip to the end of the log. */
+int64_t mirror_lower_position(const struct image_partition *, int32_t epoch, int64_t offset);

@@ -107,6 +107,7 @@ static bool take_order(const struct target *x, const Weir__MirrorPartitionOrder 
 		return false; /* a repeated request: the copy may have continued behind the gap */
 	to->has_truncation = true;
 	to->truncate_offset = o->truncate_offset;
+	to->source_start = i64_max(o->source_start, 0);
 	to->order_epoch = image_partition(x->topic, o->partition)->leader_epoch + 1;
 	to->gap_end = i64_max(o->gap_end, i64_min(to->gap_end, o->truncate_offset));
 	if (o->truncate_offset == 0)
@@ -267,6 +268,7 @@ static struct kerr_why rejoin_topic(const struct target *x)
 
 		to.is_copy = true;
 		to.gap_end = MIRROR_NO_GAP;
+		to.source_start = mirroring_get_vacated_end(&image_partition(t, i)->mirroring);
 		(void)take_order(x, orders[i], &to);
 		emit_mirroring(x->r, t, i, &to, 0, "mirror: rejoined as a copy");
 	}

@@ -298,6 +298,49 @@ def an_empty_copy_notices_replaced_records_in_another_log_directory():
 
 
 @test
+def a_reversal_sends_no_group_below_the_log_start():
+    """Its consumers would be out of range, and skip to the end."""
+    with mirror.pair() as (source, copy):
+        source.create("t", rf=1)
+        write(source, "t", 10)
+        source.weir("topics", "trim", "t", "--before", "latest", "--yes")
+        mirror.create(copy, source, groups="none")
+        mirror.wait_caught_up(copy, source, "t")
+        mirror.run(copy, "failover", mirror.NAME, "--yes")
+        write(source, "t", 5)
+        write(copy, "t", 8)
+        for group, offset in (("ahead", 15), ("level", 10), ("behind", 4)):
+            commit(source, group, "t", offset)
+        for cluster in (copy, source):
+            mirror.run(cluster, "reverse", mirror.NAME, "--yes")
+            mirror.wait_caught_up(*((source, copy) if cluster is copy else (copy, source)), "t")
+            for group, offset in (("ahead", 10), ("level", 10), ("behind", 4)):
+                wait_offset(source, group, "t", offset)
+
+
+@test
+def a_resumed_copy_sends_no_group_below_the_log_start():
+    with mirror.pair(source_brokers=2) as (source, copy):
+        source.create("t", [[1, 2]], min_insync_replicas=1)
+        write(source, "t", 5)
+        source.weir("topics", "trim", "t", "--before", "latest", "--yes")
+        mirror.create(copy, source, groups="none")
+        source.kill(2)
+        source.wait_isr("t", [1])
+        write(source, "t", 5)
+        mirror.wait_caught_up(copy, source, "t")
+        commit(copy, "g", "t", 10)
+        source.kill(1)
+        source.restart(2)
+        wait_for(lambda: elect_unclean(source) == 2, 30, "the unclean election")
+        write(source, "t", 8)
+        mirror.wait_partition_state(copy, "t", "diverged")
+        copy.weir("mirror", "resume", mirror.NAME, "--yes")
+        mirror.wait_caught_up(copy, source, "t")
+        wait_offset(copy, "g", "t", 5)
+
+
+@test
 def a_source_that_comes_back_empty_deletes_nothing():
     with mirror.pair() as (source, copy), OldSource(source.bootstrap) as address, \
          Cluster(1, mirror.CONF, {"cluster.id": source.weir("cluster", "id").stdout.strip()}) as empty:

@@ -11,6 +11,7 @@
 #include "broker/shard/base/shard.h"
 #include "broker/shard/partition/partition.h"
 #include "common/base/log.h"
+#include "common/meta/mirrors.h"
 
 #define ENTRIES_MAX 1000000 /* of one coordinator */
 #define SCRATCH_BYTES_MAX ((size_t)256 << 20)
@@ -223,7 +224,7 @@ static void lower_summary(const struct coord *c, const struct stored_state *s,
 {
 	const struct image_topic *t = image_topic_by_id(c->p->shard->image, op->topic_id);
 	const struct image_partition *p = t ? image_partition(t, op->partition) : NULL;
-	int64_t end = p ? log_cuts_lower(&p->cuts, s->leader_epoch, INT64_MAX) : INT64_MAX;
+	int64_t end = p ? mirror_lower_position(p, s->leader_epoch, INT64_MAX) : INT64_MAX;
 
 	op->start_offset = i64_min(s->start_offset, end);
 	for (int32_t i = s->n_ranges - 1; i >= 0 && s->ranges[i].last >= end; i--) {

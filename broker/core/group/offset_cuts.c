@@ -22,7 +22,7 @@ const struct offset_entry *offsets_find_position(const struct offsets *o,
 	if (!p || p->cuts.n == 0)
 		return e;
 	*lowered = *e;
-	lowered->offset = log_cuts_lower(&p->cuts, get_valid_epoch(p, e), e->offset);
+	lowered->offset = mirror_lower_position(p, get_valid_epoch(p, e), e->offset);
 	if (lowered->offset < e->offset)
 		lowered->leader_epoch = -1; /* it was that of a lost record */
 	return lowered;

@@ -145,6 +145,8 @@ static void add_repair(struct out *o, Weir__MirrorTopicOrder *order, const struc
 				     ? r->log_end
 				     : r->truncate_offset;
 	p->has_truncate_offset = p->truncate_offset >= 0;
+	p->has_source_start = r->source_log_start > 0;
+	p->source_start = r->source_log_start;
 }
 
 struct cluster_pair { /* opened at the first need */

@@ -337,6 +337,8 @@ static int rejoin_source(struct reversal *r)
 			truncation = mirror_orders_add_partition(r->cli, order, p);
 			truncation->has_truncate_offset = true;
 			truncation->truncate_offset = t->partitions[p].common_end;
+			truncation->has_source_start = true;
+			truncation->source_start = t->partitions[p].own_start;
 		}
 	}
 	return code || orders->n_topics == 0

@@ -155,7 +155,7 @@ static bool compare_partition(const struct reverse_plan *plan, struct reversed_t
 	const struct image_partition *ours = image_partition(t->here->image, p);
 	const struct image_partition *theirs = image_partition(t->there, p);
 	struct reversed_partition *to = &t->partitions[p];
-	int64_t copied_end = ours->mirroring.copied_end, own_start, start;
+	int64_t copied_end = ours->mirroring.copied_end, start;
 	/* A promotion has compared the logs.  A failover has not, and its abort markers lie below
 	 * copied_end. */
 	bool is_copy_equal = t->here->state == TOPIC_STATE(PROMOTED) && !may_be_rewritten(ours) &&
@@ -172,12 +172,14 @@ static bool compare_partition(const struct reverse_plan *plan, struct reversed_t
 	to->common_end = find_common_end(
 		here, there, i32_min(ours->leader_epoch, theirs->leader_epoch), to->common_end);
 	if (to->common_end < 0 ||
-	    !cluster_probe_find_offset(&here->probe, here->partition, LIST_EARLIEST, &own_start) ||
+	    !cluster_probe_find_offset(&here->probe, here->partition, LIST_EARLIEST,
+				       &to->own_start) ||
 	    !cluster_probe_find_offset(&there->probe, there->partition, LIST_EARLIEST, &start))
 		return false;
 	/* A log reports its start as the end of every epoch that it has deleted, so the logs may
 	 * differ anywhere below.  The start is read last, because it may advance. */
-	to->is_unverified = !is_copy_equal && start < to->common_end && to->common_end <= own_start;
+	to->is_unverified =
+		!is_copy_equal && start < to->common_end && to->common_end <= to->own_start;
 	if (to->common_end == to->source_end && !to->is_unverified)
 		return true;
 	/* Compaction may have removed values there that only the records set aside had replaced. */
@@ -298,7 +300,7 @@ static void add_topic_rows(struct out *o, const struct reversed_topic *t)
 	for (int32_t p = 0; p < (t->there ? t->there : t->here->image)->n_partitions; p++) {
 		struct reversed_partition at =
 			t->partitions ? t->partitions[p]
-				      : (struct reversed_partition){ -1, -1, -1, false };
+				      : (struct reversed_partition){ -1, -1, -1, 0, false };
 
 		out_str(o, arena_printf(&o->cli->mem, "%s-%d", t->here->name, p));
 		out_z(o, steps[t->step]);

@@ -18,6 +18,7 @@ enum reverse_step {
 struct reversed_partition {
 	int64_t common_end; /* the source keeps its records below this offset; -1: not yet known */
 	int64_t source_end, set_aside;
+	int64_t own_start;  /* of the log here, if the logs were compared; else 0 */
 	bool is_unverified; /* no common record is left here, so the source keeps nothing */
 };
 struct reversed_topic {

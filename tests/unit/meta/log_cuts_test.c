@@ -2,6 +2,7 @@
 #include "common/meta/log_cuts.h"
 
 #include "common/base/prng.h"
+#include "common/meta/mirrors.h"
 #include "tests/lib/image_compare.h"
 #include "tests/lib/test.h"
 
@@ -55,4 +56,21 @@ TEST(malformed_messages_are_refused)
 	m.n_epochs = m.n_offsets = LOG_CUTS_MAX + 1;
 	EXPECT(!log_cuts_read(&read, &m));
 	EXPECT_EQ(read.n, 0);
+}
+
+TEST(a_position_is_not_lowered_into_the_offsets_that_a_mirror_has_vacated)
+{
+	struct image_partition p = {
+		.mirroring = { .is_copy = true, .truncate_offset = 4, .source_start = 10 }
+	};
+
+	log_cuts_add(&p.cuts, 2, 3, 0);
+	log_cuts_add(&p.cuts, 5, 4, 0);
+	EXPECT_EQ(mirror_lower_position(&p, 2, 15), 10);
+	EXPECT_EQ(mirror_lower_position(&p, 2, 7), 7);
+	EXPECT_EQ(mirror_lower_position(&p, 5, 15), 15);
+	EXPECT_EQ(mirror_lower_position(&p, 1, 15), 3); /* the copy has kept that record */
+	p.mirroring.is_copy = false;
+	p.mirroring.copied_end = 4; /* after a failover, new records have those offsets */
+	EXPECT_EQ(mirror_lower_position(&p, 2, 15), 4);
 }
