@@ -26,6 +26,7 @@ struct authn {
 	struct sasl_exchange *kerberos; /* during GSSAPI */
 	struct list node;               /* clients->logins, while it is not done */
 	struct timer deadline;
+	int64_t user_created_ms;    /* with is_stored */
 	int64_t begun_ms, ends_ms;  /* of the session; 0: it has no end */
 	int64_t token_ms;           /* that a token has left; 0: there is none */
 	char delegation[UUID_TEXT]; /* of a caller who is_delegated: the id of his token */
@@ -129,6 +130,14 @@ bool authn_is_peer(const struct authn *l)
 
 #define USER_TYPE "User:"
 
+/* A broker that was behind may see a removal and a new user of that name as one change. */
+static bool is_user_removed(const struct image *im, struct str name, int64_t created_ms)
+{
+	int64_t now_created_ms = users_get_created_ms(im->users, name);
+
+	return !users_has(im->users, name) || (now_created_ms != 0 && now_created_ms != created_ms);
+}
+
 /* While it moves between shards nobody looks, so it is looked at when it arrives, too. */
 bool authn_is_over(const struct client *c)
 {
@@ -139,7 +148,8 @@ bool authn_is_over(const struct client *c)
 	if (!im || !l || l->state != AUTHN_DONE)
 		return false;
 	if (!c->caller->is_delegated)
-		return l->is_stored && !users_has(im->users, caller_user(c->caller));
+		return l->is_stored &&
+		       is_user_removed(im, caller_user(c->caller), l->user_created_ms);
 	d = delegation_find(im->delegations, str_of(l->delegation));
 	return !d || d->expires_ms < l->delegation_ends_ms;
 }
@@ -399,7 +409,7 @@ static enum api_ret accept_user(struct req *q)
 
 	if (l->is_again && !str_eq(who.principal, was->who.principal))
 		return refuse(q, "re-authentication cannot change the connection's user");
-	if (l->in.is_stored && !users_has(q->shard->image->users, l->in.user))
+	if (l->in.is_stored && is_user_removed(q->shard->image, l->in.user, l->in.created_ms))
 		return refuse(q, "the user was removed during authentication");
 	request_audit_record_login(q, sasl_name(l->in.mechanism), l->in.user, NULL);
 	c->caller = caller_new(who);
@@ -411,6 +421,7 @@ static enum api_ret accept_user(struct req *q)
 	l->state = AUTHN_DONE;
 	l->is_peer = is_peer;
 	l->is_stored = l->in.is_stored && !is_peer;
+	l->user_created_ms = l->in.created_ms;
 	l->in = (struct sasl_server){ .mechanism = l->in.mechanism };
 	end_kerberos(l);
 	arena_reset(&l->arena);

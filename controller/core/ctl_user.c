@@ -73,7 +73,9 @@ static struct kerr_why check(struct ctl_result *r, const Weir__UserRecord *u)
 
 static void write_user(struct ctl_result *r, const Weir__UserRecord *u)
 {
-	Weir__UserRecord *m = emit_user(r, str_of(u->name));
+	const struct meta_rows *before = r->ctl->image->users;
+	struct str name = str_of(u->name);
+	Weir__UserRecord *m = emit_user(r, name);
 
 	m->mechanism = u->mechanism;
 	if (u->has_removed && u->removed) {
@@ -81,6 +83,9 @@ static void write_user(struct ctl_result *r, const Weir__UserRecord *u)
 		return;
 	}
 	m->has_iterations = m->has_salt = m->has_stored_key = m->has_server_key = true;
+	m->created_ms =
+		users_has(before, name) ? users_get_created_ms(before, name) : r->cmd->wall_ms;
+	m->has_created_ms = m->created_ms != 0;
 	m->iterations = u->iterations;
 	m->salt = bytes_dup(r, u->salt);
 	m->stored_key = bytes_dup(r, u->stored_key);

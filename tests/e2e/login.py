@@ -172,6 +172,8 @@ def a_deny_for_a_super_user_gets_a_warning():
         for user in ("root", "alice"):
             said = c.weir("acls", "deny", user, "all", "topics/t-*").stderr
             expect_eq("super.users" in said, user == "root", f"a warning for {user}: {said}")
+        direct = c.weir("acls", "deny", "root", "all", "topics/u", "--controller", c.nodes[101]["address"], "-b", c.bootstrap)
+        expect("could not check whether User:root" in direct.stderr, direct.stderr)
 
 
 @test
@@ -310,6 +312,30 @@ def removed_users_lose_their_connections_and_others_keep_them():
         c.logged("a user was removed", "User:alice")
         for s in connections.values():
             s.close()
+
+
+@test
+def a_broker_that_missed_the_removal_of_a_user_closes_the_former_connections():
+    """The controller's restart makes the paused broker get all changes at once."""
+    with Guarded(brokers=2) as c:
+        c.bootstrap = c.brokers[1]["address"]
+        c.create("t", [[2]])
+        clients = []
+        for user in ("alice", "bob"):
+            c.add(user, "former")
+            clients.append(producer(c, **c.login(user, "former", "SCRAM-SHA-256")))
+            send_ok(clients[-1], "t", b"connected")
+        c.pause(2)
+        try:
+            c.restart(101)
+            c.users("remove", "alice", "--yes", check=True)
+            c.add("alice", "new")
+            c.users("password", "bob", password="new\n", check=True)
+        finally:
+            c.resume(2)
+        wait_for(lambda: any("a user was removed" in line and "User:alice" in line for line in c.log_text(2).splitlines()),
+                 30, "the end of alice's connection")
+        expect("User:bob" not in c.log_text(2), "a new password has closed a connection")
 
 
 @test

@@ -38,6 +38,7 @@ static void find_keys(struct sasl_server *s, const struct meta_rows *t, int32_t 
 									   : HASH_SHA256 };
 	s->why = NULL;
 	s->is_stored = u != NULL;
+	s->created_ms = users_get_created_ms(t, s->user);
 	if (u) {
 		s->keys = u->keys;
 		s->keys.salt = arena_str(s->arena, u->keys.salt);

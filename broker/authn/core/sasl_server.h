@@ -25,6 +25,7 @@ struct sasl_server {
 	bool is_challenged;
 	struct str user; /* whom it claims to be; null: it has not said it */
 	bool is_stored;  /* the cluster has this user, and may remove it */
+	int64_t created_ms; /* of that user */
 	struct str out;
 	const char *why; /* refused: for the log */
 	struct str password;

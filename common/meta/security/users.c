@@ -33,6 +33,7 @@ static struct user *user_new(const Weir__UserRecord *r)
 	char *at = (char *)(u + 1);
 
 	u->mechanism = r->mechanism;
+	u->created_ms = r->created_ms;
 	u->name = (struct str){ memcpy(at, name.at, name.n), name.n };
 	u->keys.hash = hash_of_mechanism(r->mechanism);
 	u->keys.iterations = r->iterations;
@@ -52,6 +53,8 @@ Weir__UserRecord user_record(const struct user *u)
 
 	r.name = (char *)(uintptr_t)u->name.at;
 	r.mechanism = u->mechanism;
+	r.has_created_ms = u->created_ms != 0;
+	r.created_ms = u->created_ms;
 	r.has_iterations = true;
 	r.iterations = k->iterations;
 	r.has_salt = k->salt.n > 0;
@@ -128,6 +131,14 @@ const struct user *users_find(const struct meta_rows *t, struct str name, int32_
 bool users_has(const struct meta_rows *t, struct str name)
 {
 	return users_find(t, name, USER_SCRAM_256) || users_find(t, name, USER_SCRAM_512);
+}
+
+int64_t users_get_created_ms(const struct meta_rows *t, struct str name)
+{
+	const struct user *a = users_find(t, name, USER_SCRAM_256);
+	const struct user *b = users_find(t, name, USER_SCRAM_512);
+
+	return i64_max(a ? a->created_ms : 0, b ? b->created_ms : 0);
 }
 
 struct str users_secret(const struct meta_rows *t)

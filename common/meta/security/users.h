@@ -16,6 +16,7 @@ struct user {
 	struct meta_row row;
 	struct str name;
 	int32_t mechanism;
+	int64_t created_ms;     /* 0: unknown */
 	struct scram_keys keys; /* null salt: hidden */
 };
 static inline const struct user *user_at(const struct meta_rows *t, int32_t i)
@@ -26,6 +27,7 @@ static inline const struct user *user_at(const struct meta_rows *t, int32_t i)
 must_check enum err users_apply(struct meta_rows **, const Weir__UserRecord *);
 const struct user *users_find(const struct meta_rows *, struct str name, int32_t mechanism);
 bool users_has(const struct meta_rows *, struct str name); /* with any mechanism */
+int64_t users_get_created_ms(const struct meta_rows *, struct str name); /* 0: unknown, or none */
 
 /* Who is not there is asked for a password like everybody: with a salt that this secret, a row
  * without a name, always makes the same.  Null: there never were users. */
