@@ -282,8 +282,9 @@ static bool partition_is_whole(const struct cluster *c, const struct sim_topic *
 	int64_t end = -1;
 
 	if (!d || d->leader < 1 || d->isr.n != d->replicas.n) {
-		snprintf(why, cap, "%s-%d: leader %d, isr %d of %d", t->name, i, d ? d->leader : -1,
-			 d ? d->isr.n : 0, d ? d->replicas.n : 0);
+		snprintf(why, cap, "%s-%d: leader %d, isr %d of %d%s", t->name, i,
+			 d ? d->leader : -1, d ? d->isr.n : 0, d ? d->replicas.n : 0,
+			 d && d->has_conflict ? ", in conflict" : "");
 		return false;
 	}
 	for (int k = 0; k < d->replicas.n; k++) {
