@@ -7,7 +7,7 @@ import sys
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok, values
-from lib.cluster import Cluster, expect_eq, main, test, wait_for
+from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
 from logdirs import move, two_dirs
 
 
@@ -110,6 +110,24 @@ def undelete_takes_the_later_topic_although_a_paused_broker_removed_the_earlier_
         wait_for(lambda: len(c.json("trash", "list", check=False)["items"]) == 2, 60, "both topics in the trash")
         c.weir("topics", "undelete", "t")
         expect_eq(values(c, "t"), [b"later"], "the restored records")
+
+
+@test
+def undelete_warns_if_it_cannot_tell_which_topic_is_the_later_one():
+    with Cluster(brokers=2) as c:
+        c.bootstrap = c.brokers[1]["address"]
+        written(c, b"earlier")
+        c.weir("topics", "delete", "t", "--yes")
+        c.create("t", [[2]])
+        send_ok(producer(c), "t", b"later")
+        c.kill(2)
+        c.weir("topics", "delete", "t", "--yes")
+        said = c.weir("topics", "undelete", "t", "--dry-run").stderr
+        expect("does not respond may have a later topic" in said, said)
+        c.restart(2)
+        stray, = wait_for(lambda: [i["id"] for i in c.json("trash", "list")["items"] if i["reason"] == "stray"], 60, "the stray")
+        said = c.weir("topics", "undelete", "t", "--dry-run").stderr
+        expect(f"{stray} may be a later topic" in said and "does not respond" not in said, said)
 
 
 if __name__ == "__main__":

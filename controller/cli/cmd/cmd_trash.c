@@ -385,6 +385,24 @@ static bool is_preferred(const struct trash_item *item, const struct trash_item 
 	return item->metadata_offset == 0 || item->metadata_offset >= other->metadata_offset;
 }
 
+/* The command goes on: strays never expire, and an undelete must work while a broker is down. */
+static void warn_of_later_topics(const struct view *v, const struct trash_list *list,
+				 const struct trash_item *chosen)
+{
+	for (const struct trash_item *item = list->items; item < list->items + list->n_items;
+	     item++)
+		if (item != chosen && item->kind == TRASH_KIND_TOPIC && !is_topic_back(v, item) &&
+		    item->newest->time_ms == 0)
+			fprintf(stderr,
+				"warning: %s may be a later topic of this name: its brokers missed "
+				"the deletion, so its time is unknown\n",
+				item->id);
+	if (list->n_silent > 0)
+		fputs("warning: a broker that does not respond may have a later topic of this "
+		      "name\n",
+		      stderr);
+}
+
 static int undelete_last(struct cli *cli, const struct view *v, struct trash_list *list)
 {
 	const struct trash_item *last = NULL;
@@ -405,6 +423,7 @@ static int undelete_last(struct cli *cli, const struct view *v, struct trash_lis
 	if (n > 1)
 		fprintf(stderr, "the trash has %d deleted topics named %s; using %s\n", n,
 			cli->args[0], last->id);
+	warn_of_later_topics(v, list, last);
 	return restore_named(cli, v, list, last);
 }
 

@@ -23,8 +23,7 @@ Weir__Response *dry_run_send_check(struct cli *cli, const Weir__Request *request
 		return response;
 	if (e == ERR_REFUSED)
 		fputs("note: the cluster did not check the change; its nodes may be older than "
-		      "this "
-		      "command\n",
+		      "this command\n",
 		      stderr);
 	else
 		cli->late_code = cli_fail(cli, CLI_UNREACHABLE,

@@ -1,8 +1,8 @@
 /* dry_run.h - the permissions of a change whose dry run the command computes itself.
  *
  * A broker decides for the caller.  The first denial is reported and becomes the exit code, but the
- * command goes on, so that a user who may only describe the cluster still sees the plan.  These do
- * nothing where no ACLs can be checked: with --saved, with --controller, and on Apache Kafka. */
+ * command goes on, so that a user who may only describe the cluster still sees the plan.  No ACLs
+ * are checked with --saved, with --controller, or on Apache Kafka. */
 #pragma once
 #include "cluster/rpc.pb-c.h"
 #include "common/meta/security/acls.h"
