@@ -45,6 +45,19 @@ static void take_access(const Weir__Request *q, struct ctl_cmd *cmd, struct aske
 	}
 }
 
+/* These dry runs have bodies of their own: an older controller would ignore a flag, and act. */
+static void take_check(const Weir__Request *q, struct ctl_cmd *cmd)
+{
+	cmd->is_check = true;
+	if (q->body_case == WEIR__REQUEST__BODY_CHECK_DELETE_TOPICS) {
+		cmd->kind = CTL_DELETE_TOPICS;
+		cmd->delete_topics = q->check_delete_topics;
+	} else {
+		cmd->kind = CTL_REASSIGN;
+		cmd->reassign = q->check_reassignment;
+	}
+}
+
 void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 {
 	struct ctl_cmd cmd = { .seed = prng_u64(&s->node->env->prng) };
@@ -61,11 +74,6 @@ void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 		cmd.kind = CTL_DELETE_TOPICS;
 		cmd.delete_topics = q->delete_topics;
 		by.applied_timeout_ms = q->delete_topics->timeout_ms;
-		break;
-	case WEIR__REQUEST__BODY_CHECK_DELETE_TOPICS:
-		cmd.kind = CTL_DELETE_TOPICS;
-		cmd.delete_topics = q->check_delete_topics;
-		cmd.is_check = true;
 		break;
 	case WEIR__REQUEST__BODY_CREATE_PARTITIONS:
 		cmd.kind = CTL_CREATE_PARTITIONS;
@@ -94,11 +102,8 @@ void rpc_admin_call(struct session *s, uint64_t id, const Weir__Request *q)
 		cmd.reassign = q->reassign_partitions;
 		by.applied_timeout_ms = q->reassign_partitions->timeout_ms;
 		break;
-	case WEIR__REQUEST__BODY_CHECK_REASSIGNMENT:
-		cmd.kind = CTL_REASSIGN;
-		cmd.reassign = q->check_reassignment;
-		cmd.is_check = true;
-		break;
+	case WEIR__REQUEST__BODY_CHECK_DELETE_TOPICS:
+	case WEIR__REQUEST__BODY_CHECK_REASSIGNMENT: take_check(q, &cmd); break;
 	case WEIR__REQUEST__BODY_UPDATE_FEATURES:
 		cmd.kind = CTL_UPDATE_FEATURES;
 		cmd.update_features = q->update_features;
