@@ -237,8 +237,9 @@ def who_has_forgotten_its_votes_does_not_start():
         for folder, _, files in os.walk(os.path.join(c.dir, f"controller-{victim}", "data")):
             if "quorum-state" in files:
                 os.remove(os.path.join(folder, "quorum-state"))
-        c.weir("local", "restart", str(victim), check=False)
-        wait_for(lambda: "quorum-state is missing" in c.log_text(victim), 10, "a refusal in words")
+        for command in (("restart", str(victim)), ("up",)):
+            done = c.weir("local", *command, check=False)
+            expect(done.returncode == 1 and "quorum-state is missing" in done.stderr, f"{command}: {done.stdout}{done.stderr}")
         c.refresh()
         expect_eq(c.nodes[victim]["state"], "down", f"controller {victim}")
 

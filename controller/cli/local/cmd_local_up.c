@@ -86,6 +86,29 @@ int cmd_local_up(struct cli *cli)
 	return CLI_OK;
 }
 
+/* An active controller proves nothing about one that was just started, and may refuse to run.  That
+ * one listens only after it has loaded its directory. */
+static int wait_listening(struct local *l, const struct before *before, int64_t deadline_ms)
+{
+	for (int i = 0; i < l->n_nodes; i++) {
+		const struct local_node *n = &l->nodes[i];
+		int code, fd;
+
+		if (n->is_broker || !before->started[i])
+			continue;
+		while (sock_dial((struct addr){ "127.0.0.1", n->port }, deadline_ms, &fd)) {
+			if ((code = check_alive(l, before)))
+				return code;
+			if (cli_now_ms() >= deadline_ms)
+				return cli_fail(l->cli, CLI_UNREACHABLE,
+						"controller %d is not ready: %s", n->id, n->log);
+			cli_sleep_ms(LOOK_EVERY_MS);
+		}
+		(void)close(fd);
+	}
+	return CLI_OK;
+}
+
 /* Controllers first: a broker without one waits, and its backoff would cost time. */
 static int bring_up(struct local *l, struct before *before, int64_t *controller_ms)
 {
@@ -100,9 +123,10 @@ static int bring_up(struct local *l, struct before *before, int64_t *controller_
 	*controller_ms = cli_now_ms() - began_ms;
 	remember(l, image, before);
 	image_put(image);
-	if ((code = start_missing(l, true, before, &n)))
+	if ((code = start_missing(l, true, before, &n)) ||
+	    (code = wait_all(l, before, deadline_ms)))
 		return code;
-	return wait_all(l, before, deadline_ms);
+	return wait_listening(l, before, deadline_ms);
 }
 
 /* A new cluster that cannot start would stand in the way of the next try with other options. */
@@ -195,13 +219,14 @@ static int end(struct local *l, struct local_node *n, int64_t deadline_ms)
 			(int)n->pid);
 }
 
-/* One of a majority is ready when somebody leads; before that, when it can be reached. */
-static int wait_one_controller(struct local *l, const struct local_node *n, struct before *before,
-			       int64_t deadline_ms)
+/* One of a majority is ready when a controller is active, too. */
+static int wait_one_controller(struct local *l, struct before *before, int64_t deadline_ms)
 {
 	struct image *image = NULL;
-	int code, fd, running;
+	int running, code = wait_listening(l, before, deadline_ms);
 
+	if (code)
+		return code;
 	local_look(l);
 	running = running_controllers(l);
 	if (running > l->n_controllers / 2) {
@@ -209,15 +234,6 @@ static int wait_one_controller(struct local *l, const struct local_node *n, stru
 		image_put(image);
 		return code;
 	}
-	while (sock_dial((struct addr){ "127.0.0.1", n->port }, deadline_ms, &fd)) {
-		if ((code = check_alive(l, before)))
-			return code;
-		if (cli_now_ms() >= deadline_ms)
-			return cli_fail(l->cli, CLI_UNREACHABLE, "controller %d is not ready: %s",
-					n->id, n->log);
-		cli_sleep_ms(LOOK_EVERY_MS);
-	}
-	(void)close(fd);
 	fprintf(stderr,
 		"note: %d of %d controllers are running; metadata cannot change without a "
 		"majority: weir local up%s\n",
@@ -238,7 +254,7 @@ static int restart_node(struct local *l, struct local_node *n)
 	before.started[n - l->nodes] = true;
 	deadline_ms = cli_now_ms() + cli->timeout_ms; /* the stop may have used up the first */
 	code = n->is_broker ? wait_brokers(l, &before, deadline_ms)
-			    : wait_one_controller(l, n, &before, deadline_ms);
+			    : wait_one_controller(l, &before, deadline_ms);
 	if (!code)
 		local_tell(cli, "started", n, cli_now_ms() - began_ms);
 	return code;
