@@ -5,6 +5,7 @@ import os
 import random
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -242,6 +243,16 @@ def who_has_forgotten_its_votes_does_not_start():
             expect(done.returncode == 1 and "quorum-state is missing" in done.stderr, f"{command}: {done.stdout}{done.stderr}")
         c.refresh()
         expect_eq(c.nodes[victim]["state"], "down", f"controller {victim}")
+
+
+@test
+def an_open_port_is_no_ready_controller():
+    with Cluster(controllers=3) as c:
+        victim = next(i for i in controllers(c) if i != leader(c))
+        c.kill(victim)
+        with socket.create_server(("127.0.0.1", c.nodes[victim]["port"])):
+            done = c.weir("local", "restart", str(victim), check=False)
+        expect(done.returncode == 1 and "cannot listen" in done.stderr, done.stdout + done.stderr)
 
 
 @test

@@ -86,17 +86,18 @@ int cmd_local_up(struct cli *cli)
 	return CLI_OK;
 }
 
-/* An active controller proves nothing about one that was just started, and may refuse to run.  That
- * one listens only after it has loaded its directory. */
-static int wait_listening(struct local *l, const struct before *before, int64_t deadline_ms)
+/* The other controllers can form a majority while a started one still fails.  An open port proves
+ * too little: another process may own it, and the start can fail after the bind. */
+static int wait_started_controllers(struct local *l, const struct before *before,
+				    int64_t deadline_ms)
 {
 	for (int i = 0; i < l->n_nodes; i++) {
 		const struct local_node *n = &l->nodes[i];
-		int code, fd;
+		int code;
 
 		if (n->is_broker || !before->started[i])
 			continue;
-		while (sock_dial((struct addr){ "127.0.0.1", n->port }, deadline_ms, &fd)) {
+		while (!local_probe_controller(l, n, i64_min(deadline_ms, cli_now_ms() + ASK_MS))) {
 			if ((code = check_alive(l, before)))
 				return code;
 			if (cli_now_ms() >= deadline_ms)
@@ -104,7 +105,6 @@ static int wait_listening(struct local *l, const struct before *before, int64_t 
 						"controller %d is not ready: %s", n->id, n->log);
 			cli_sleep_ms(LOOK_EVERY_MS);
 		}
-		(void)close(fd);
 	}
 	return CLI_OK;
 }
@@ -126,7 +126,7 @@ static int bring_up(struct local *l, struct before *before, int64_t *controller_
 	if ((code = start_missing(l, true, before, &n)) ||
 	    (code = wait_all(l, before, deadline_ms)))
 		return code;
-	return wait_listening(l, before, deadline_ms);
+	return wait_started_controllers(l, before, deadline_ms);
 }
 
 /* A new cluster that cannot start would stand in the way of the next try with other options. */
@@ -219,11 +219,11 @@ static int end(struct local *l, struct local_node *n, int64_t deadline_ms)
 			(int)n->pid);
 }
 
-/* One of a majority is ready when a controller is active, too. */
+/* If a majority is running, this also waits for the election. */
 static int wait_one_controller(struct local *l, struct before *before, int64_t deadline_ms)
 {
 	struct image *image = NULL;
-	int running, code = wait_listening(l, before, deadline_ms);
+	int running, code = wait_started_controllers(l, before, deadline_ms);
 
 	if (code)
 		return code;

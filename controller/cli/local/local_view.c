@@ -69,6 +69,20 @@ struct image *local_read_current_image(struct local *l, int64_t deadline_ms)
 	return local_image(l, deadline_ms);
 }
 
+bool local_probe_controller(struct local *l, const struct local_node *n, int64_t deadline_ms)
+{
+	Weir__DescribeController describe = WEIR__DESCRIBE_CONTROLLER__INIT;
+	Weir__Request request = WEIR__REQUEST__INIT;
+	Weir__Response *response = NULL;
+	enum err e;
+
+	request.body_case = WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER;
+	request.describe_controller = &describe;
+	e = link_ask(l->cli, (struct addr){ "127.0.0.1", n->port }, &request, deadline_ms,
+		     &response);
+	return response || e == ERR_DENIED;
+}
+
 static struct local_node *find(struct local *l, int32_t id)
 {
 	for (int i = 0; i < l->n_nodes; i++)

@@ -12,6 +12,8 @@ struct image *local_image(struct local *, int64_t deadline_ms);
 /* The same, but NULL until the controller has committed its whole log: right after its start it
  * serves older metadata. */
 struct image *local_read_current_image(struct local *, int64_t deadline_ms);
+/* Whether the controller responds in time, even with an error. */
+bool local_probe_controller(struct local *, const struct local_node *, int64_t deadline_ms);
 /* Opens the cluster, looks at its processes and finds the node that the arguments name: an id, or
  * `leader-of TOPIC-PARTITION`.  Not CLI_OK: a sentence was printed. */
 must_check int local_choose(struct cli *, struct local *, struct local_node **);
