@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "broker/mirror/core/topic_rules.h"
 #include "broker/mirror/manager/requests.h"
 #include "broker/mirror/manager/round.h"
 #include "broker/mirror/manager/security.h"
@@ -102,6 +103,11 @@ static int64_t get_switch_generation(const struct mirror_manager *m, const struc
 	return is_switching ? t->mirror->generation : -1;
 }
 
+static bool is_following(const struct mirror_manager *m, const struct image_topic *t)
+{
+	return mirror_owns_topic(m, t) && mirror_state_follows(t->mirror->state);
+}
+
 static void adopt_image(struct mirror_manager *m, const Weir__MirrorRecord *mirror)
 {
 	struct image *was = m->image;
@@ -112,8 +118,11 @@ static void adopt_image(struct mirror_manager *m, const Weir__MirrorRecord *mirr
 	m->image = image_get(m->shard->image);
 	m->mirror = mirror;
 	m->name = str_of(mirror->name);
-	while (!has_changed && topic_diff_next(&d))
-		has_changed = get_switch_generation(m, d.was) != get_switch_generation(m, d.is);
+	while (topic_diff_next(&d)) {
+		has_changed |= get_switch_generation(m, d.was) != get_switch_generation(m, d.is);
+		if (is_following(m, d.is) && !is_following(m, d.was))
+			m->new_copy_image_offset = m->image->offset;
+	}
 	image_put(was);
 	for (int i = 0; i < MIRROR_TASKS && has_changed; i++)
 		task_wake(&m->tasks[i]);
@@ -247,6 +256,7 @@ void mirror_managers_describe(struct shard *s, struct str mirror, struct arena *
 		row->mirror = arena_str(a, m->name);
 		row->synced_age_ms = m->synced_ms < 0 ? -1 : now_ms - m->synced_ms;
 		row->offsets_age_ms = m->offsets_ms < 0 ? -1 : now_ms - m->offsets_ms;
+		row->has_new_copies = m->new_copy_image_offset > m->groups_image_offset;
 		STRMAP_FOR (slot, &m->source_groups)
 			row->groups += ((const struct source_group *)slot->value)->offsets.n > 0;
 		describe_notes(m, a, row);

@@ -2,6 +2,7 @@
 # manager. Never advertised. A null mirror means all of them; null topics, all topics.
 # Offsets, lags and times are -1 where they are unknown. The states are those of mirror_status.h.
 # is_unchecked: the copy has yet to be compared with the log of the source's leader.
+# has_new_copies: a topic began to follow after the groups' offsets were last copied.
 api 10020 WeirMirrorStatus versions 0-0 flexible 0+ advertise none
 request {
 	mirror str? = null
@@ -55,5 +56,6 @@ response {
 			subject str
 			text str
 		}
+		has_new_copies bool tag 0
 	}
 }

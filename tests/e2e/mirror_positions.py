@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """mirror_positions.py - every kind of group keeps its place across a switch, and skips no record."""
+import socket
+
 from lib import mirror
-from lib.cluster import expect_eq, main, test, wait_for
+from lib.cluster import expect, expect_eq, main, test, wait_for
 from lib.mirror_groups import commit, let_rounds_pass, read_commit, reset_share, wait_note, wait_offset, write
 from lib.msg import call
 from lib.share_consumer import GROUP_RESOURCE, SHARE_CONF, ShareConsumer, configure_group
@@ -114,6 +116,34 @@ def offsets_of_other_records_are_not_applied_to_a_diverged_copy():
         mirror.run(copy, "resume", mirror.NAME, "--dry-run", says="deleted permanently")
         mirror.failover(copy)
         wait_offset(copy, "g", "t", 2)
+
+
+@test
+def a_failover_warns_if_offsets_may_not_have_been_copied():
+    def warns():
+        return "auto.offset.reset" in mirror.run(copy, "failover", mirror.NAME, "--dry-run")
+
+    with mirror.pair() as (source, copy):
+        for topic in "early", "late":
+            source.create(topic, rf=1)
+            write(source, topic, 5)
+        commit(source, "g", "early", 3)
+        mirror.create(copy, source)
+        wait_offset(copy, "g", "early", 3)
+        mirror.wait_caught_up(copy, source, "early", "late")
+        wait_for(lambda: not warns(), 60, "the offsets of both topics to be copied")
+        copy.weir("mirror", "pause", mirror.NAME, "late")
+        source.kill(1)
+        expect(not warns(), "the loss of the source alone gave the warning")
+        copy.weir("mirror", "resume", mirror.NAME, "late", "--no-wait")
+        wait_for(warns, 60, "the warning for a topic that began to follow")
+        mirror.run(copy, "failover", mirror.NAME, "--yes", says="a topic began to follow after")
+
+        source.restart(1)
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            mirror.run(copy, "reverse", mirror.NAME, "--yes", "--reverse-from", f"127.0.0.1:{closed.getsockname()[1]}")
+            mirror.run(source, "failover", mirror.NAME, "--yes", says="unknown whether the groups' offsets were copied")
 
 
 main()

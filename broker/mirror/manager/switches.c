@@ -497,8 +497,10 @@ static void decide_switches(struct mirror_task *t)
 			get_memory(m, topic->copy->id)->limited_version = topic->version;
 		is_complete &= topic->n_unstored <= 0 || mirror_topic_is_promoted(topic->copy);
 	}
-	if (is_complete)
+	if (is_complete) {
 		m->offsets_ms = env_mono_ms(m->env);
+		m->groups_image_offset = t->image->offset;
+	}
 	mirror_send_changes(t, &changes);
 }
 

@@ -65,6 +65,9 @@ struct mirror_manager {
 	struct strmap source_groups; /* groups.h */
 	struct map switches;         /* switches.c */
 	int64_t synced_ms, offsets_ms; /* when the last good round ended; -1: none has */
+	/* Metadata offsets: of the last image in which a topic began to follow, and of the image of
+	 * the last good round of group offsets. */
+	int64_t new_copy_image_offset, groups_image_offset;
 };
 
 void task_init(struct mirror_task *, struct mirror_manager *, mirror_step *const *steps, int lane);

@@ -207,14 +207,18 @@ static int confirm_failover(const struct switch_run *s, const char *what)
 	return code;
 }
 
+static bool has_unswitched_topics(const struct mirror_state *m)
+{
+	for (int i = 0; i < m->n_topics; i++)
+		if (!mirrored_topic_is_switched(&m->topics[i]))
+			return true;
+	return false;
+}
+
 /* A promotion loses nothing, so scripts need no --yes for it. */
 static int ask_operator(struct switch_run *s)
 {
-	bool has_copies = false;
-
-	for (int i = 0; i < s->m.n_topics; i++)
-		has_copies |= !mirrored_topic_is_switched(&s->m.topics[i]);
-	if (!has_copies || cli_switch(s->cli, "yes") ||
+	if (!has_unswitched_topics(&s->m) || cli_switch(s->cli, "yes") ||
 	    (!s->is_failover && !confirm_is_interactive(s->cli)))
 		return CLI_OK;
 	if (out_is_for_people(s->cli))
@@ -311,6 +315,22 @@ static void warn_of_stopped_partitions(const struct mirror_state *m)
 			n - STOPPED_SHOWN_MAX, m->name);
 }
 
+/* Records and offsets are copied separately, so a copy without lag can still lack its offsets. */
+static void warn_of_uncopied_offsets(const struct mirror_state *m)
+{
+	bool is_unknown = !m->manager || m->manager->offsets_age_ms < 0;
+
+	if (str_of(m->record->groups).n == 0 || !has_unswitched_topics(m) ||
+	    (!is_unknown && !m->manager->has_new_copies))
+		return;
+	fprintf(stderr,
+		"warning: %s. A consumer without a valid offset applies auto.offset.reset, which "
+		"can skip records: check the groups with weir groups describe before you start "
+		"their consumers here\n",
+		is_unknown ? "it is unknown whether the groups' offsets were copied"
+			   : "a topic began to follow after the groups' offsets were last copied");
+}
+
 /* A copy follows the configs with which a restore keeps producers away from its source. */
 static void warn_of_unfinished_restores(const struct mirror_state *m)
 {
@@ -343,6 +363,7 @@ static int switch_topics(struct switch_run *s)
 	if (s->is_failover) {
 		warn_of_paused_copies(&s->m);
 		warn_of_stopped_partitions(&s->m);
+		warn_of_uncopied_offsets(&s->m);
 		open_transactions_collect(&s->transactions, &s->m);
 		open_transactions_find_commits(&s->transactions, &s->m);
 	}
