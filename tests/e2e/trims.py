@@ -136,5 +136,22 @@ def a_purge_names_every_file_that_still_has_the_records():
         expect_named(c.weir("trash", "purge", "t", "--yes"), 0)
 
 
+@test
+def the_dry_run_of_a_purge_fails_if_the_purge_would():
+    with Cluster(2) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1)
+        write(c, "t", 3)
+        commands = (("topics", "trim", "t", "--before", "1", "--dry-run"), ("topics", "delete", "t", "--dry-run"))
+        for command in commands:
+            c.weir(*command, "--purge")
+        c.kill(2)
+        c.wait_isr("t", [1])
+        for command in commands:
+            c.weir(*command)
+            done = c.weir(*command, "--purge", check=False)
+            expect(done.returncode == PARTLY and "would not be purged on every broker" in done.stderr, done.stderr)
+        expect_eq(items(c), [], "the trash after dry runs")
+
+
 if __name__ == "__main__":
     main()

@@ -282,6 +282,9 @@ static int tell_delete(struct cli *cli)
 				 cli_switch(cli, "if-exists") ? KERR_UNKNOWN_TOPIC_OR_PARTITION
 							      : KERR_NONE,
 				 v.image, &users);
+	for (size_t i = 0; !code && cli_switch(cli, "purge") && i < results.n_topics; i++)
+		if (results.topics[i]->code == KERR_NONE)
+			code = trash_check_purge(cli, &v, cli->args[i]);
 	view_fini(&v);
 	return code ? code : users.code;
 }

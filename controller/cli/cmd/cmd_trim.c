@@ -328,7 +328,8 @@ static int trim(struct cli *cli, const struct view *v, const struct trim *t)
 		warn_of_earlier_trims(name, cuts, n);
 	if (cli_switch(cli, "dry-run")) {
 		dry_run_require(cli, ACL_DELETE, ACL_TOPIC, t->topic->name);
-		return print_cuts(cli, t, cuts, n, "would be deleted");
+		code = print_cuts(cli, t, cuts, n, "would be deleted");
+		return !code && cli_switch(cli, "purge") ? trash_check_purge(cli, v, name) : code;
 	}
 	if ((code = confirm(cli, "delete records of", cli->args[0],
 			    cli_switch(cli, "purge") ? NULL : describe_undo(v, t))) ||

@@ -309,6 +309,19 @@ static int purge_topic(struct cli *cli, const struct view *v, const char *name, 
 	return !code && list.lacks_store ? trash_report_missing_store(cli) : code;
 }
 
+int trash_check_purge(struct cli *cli, const struct view *v, const char *topic)
+{
+	struct trash_list list;
+	int code = trash_collect(cli, v, topic, &list);
+
+	if (!code && list.n_silent > 0)
+		return cli_fail(cli, CLI_PARTLY,
+				"%s would not be purged on every broker: start all brokers first, "
+				"or run weir trash purge %s when they are back",
+				topic, topic);
+	return !code && list.lacks_store ? trash_report_missing_store(cli) : code;
+}
+
 int trash_purge_deleted(struct cli *cli, const Weir__Response *response, int code)
 {
 	struct view v;

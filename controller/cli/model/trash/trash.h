@@ -37,6 +37,8 @@ void trash_report_remnants(struct cli *, const struct view *, const char *topic,
 must_check int trash_purge_deleted(struct cli *, const Weir__Response *, int code);
 must_check int trash_purge_trimmed(struct cli *, const struct view *, const struct image_topic *,
 				   int32_t partition);
+/* For their dry runs: fails if the purge would be incomplete. */
+must_check int trash_check_purge(struct cli *, const struct view *, const char *topic);
 /* Disk space of the entries that expire; 0 if the broker does not tell. */
 int64_t trash_sum_bytes(struct cli *, const struct image_broker *);
 
