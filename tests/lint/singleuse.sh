@@ -1,10 +1,18 @@
 #!/bin/sh
 # singleuse.sh OBJDIR: prints `singleuse path name` for an export that no other object uses, and
 # `testonly path name` for one that tests use, but neither other product code nor its own file.
+# `twice path name` is an export that another object has too: the order of the libraries would choose.
 top=$PWD
 cd "$1" || exit 1
 objs=$(find common broker controller -name '*.o' 2>/dev/null)
 [ -n "$objs" ] || exit 1
+nm -A -g --defined-only ../lib*.a | awk '$2 ~ /^[TDRB]$/ {
+	sub(/^\.\.\//, "", $1)
+	sub(/:[0-9a-f]+$/, "", $1)
+	if ($3 in owner)
+		print "twice " $1 " " $3 ": " owner[$3] " exports the same name: rename one of them"
+	owner[$3] = $1
+}'
 {
 	find common broker controller build/gen -name '*.o' -exec nm -A -u {} + | awk '{ print "U", $NF }'
 	find tests -name '*.o' -exec nm -A -u {} + | awk '{ print "T", $NF }'

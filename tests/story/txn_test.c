@@ -34,7 +34,7 @@ static bool play(struct txn_world *w, struct str line)
 
 	(void)str_cut(&line, ' ', &verb);
 	if (str_eq(verb, STR("find")))
-		txn_find(w);
+		txn_find_coordinator(w);
 	else if (str_eq(verb, STR("init")))
 		txn_init_id(w);
 	else if (str_eq(verb, STR("add")))

@@ -346,7 +346,7 @@ static void on_found(void *arg, enum err e, const void *reply)
 }
 
 /* The first question has the coordinators' topic made. */
-void txn_find(struct txn_world *w)
+void txn_find_coordinator(struct txn_world *w)
 {
 	struct find_coordinator_request q;
 	struct str id = ID;

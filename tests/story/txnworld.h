@@ -32,7 +32,7 @@ struct txn_world {
 void txn_world_init(struct txn_world *, struct text *tale);
 void txn_world_fini(struct txn_world *);
 /* Each waits for its answer, and for what follows from it. */
-void txn_find(struct txn_world *), txn_init_id(struct txn_world *);
+void txn_find_coordinator(struct txn_world *), txn_init_id(struct txn_world *);
 void txn_add_partitions(struct txn_world *);
 void txn_write(struct txn_world *, int partition, struct str value);
 void txn_end_it(struct txn_world *, bool commits);

@@ -234,8 +234,8 @@ static void finish_job(struct job *job)
 		discard_copy(m);
 }
 
-void move_submit(struct move *m, int dir, enum job_priority priority,
-		 enum err (*work)(struct move *), void (*done)(struct move *, enum err))
+void move_submit_job(struct move *m, int dir, enum job_priority priority,
+		     enum err (*work)(struct move *), void (*done)(struct move *, enum err))
 {
 	ASSERT(!m->is_busy);
 	m->is_busy = true;
@@ -373,7 +373,7 @@ static bool submit_fit(struct move *m)
 		return false;
 	m->is_flushed = m->is_caught_up = false;
 	m->fit_to = is_void ? start : cut;
-	move_submit(m, m->dir, JOB_READ, is_void ? restart_copy : truncate_copy, end_fit);
+	move_submit_job(m, m->dir, JOB_READ, is_void ? restart_copy : truncate_copy, end_fit);
 	return true;
 }
 
@@ -450,7 +450,7 @@ static void submit_read(struct move *m)
 		}
 		m->is_caught_up = m->chunk.span.next_offset == plog_end(m->p->log);
 	}
-	move_submit(m, m->p->dir, JOB_READ, read_chunk, end_read);
+	move_submit_job(m, m->p->dir, JOB_READ, read_chunk, end_read);
 }
 
 static enum err append_chunk(struct move *m)
@@ -482,7 +482,7 @@ static bool submit_append(struct move *m)
 	if (m->err)
 		fail(m, "the log cannot be copied", m->err);
 	else
-		move_submit(m, m->dir, JOB_READ, append_chunk, end_append);
+		move_submit_job(m, m->dir, JOB_READ, append_chunk, end_append);
 	return true;
 }
 
@@ -610,7 +610,7 @@ static void pump(struct move *m)
 		else
 			retry_after(m, WAIT_MS_MAX);
 	} else if (!m->future.log) {
-		move_submit(m, m->dir, JOB_READ, open_copy, end_open);
+		move_submit_job(m, m->dir, JOB_READ, open_copy, end_open);
 	} else if (plog_is_lent(m->p->log) && !holds_log(m)) {
 		retry_after(m, PENDING_AGAIN_MS);
 	} else if (submit_append(m) || submit_fit(m)) {
@@ -620,7 +620,7 @@ static void pump(struct move *m)
 	} else if (holds_log(m) || !is_ready_to_swap(m)) {
 		submit_read(m);
 	} else if (!m->is_flushed) {
-		move_submit(m, m->dir, JOB_BACKGROUND, flush_copy, end_flush);
+		move_submit_job(m, m->dir, JOB_BACKGROUND, flush_copy, end_flush);
 	} else {
 		submit_swap(m);
 	}

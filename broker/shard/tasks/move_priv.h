@@ -46,8 +46,8 @@ struct move {
 };
 
 /* `work` runs on the threads of `dir`.  `done` is skipped if the move has ended meanwhile. */
-void move_submit(struct move *, int dir, enum job_priority, enum err (*work)(struct move *),
-		 void (*done)(struct move *, enum err));
+void move_submit_job(struct move *, int dir, enum job_priority, enum err (*work)(struct move *),
+		     void (*done)(struct move *, enum err));
 /* With the log held, and all of it copied.  Releases it; ERR_LOCKED: the name is not free yet. */
 void move_swap_rename(struct move *);
 /* After each release.  A published copy becomes the partition's log. */

@@ -141,8 +141,8 @@ static void end_publish(struct move *m, enum err e)
 	if (e && !m->renames->has_target_failed)
 		log_change_release(&m->swap, e);
 	else
-		move_submit(m, m->renames->from, JOB_URGENT, e ? keep_original : retire_original,
-			    end_source_job);
+		move_submit_job(m, m->renames->from, JOB_URGENT,
+				e ? keep_original : retire_original, end_source_job);
 }
 
 static struct move_swap *copy_state(const struct move *m)
@@ -179,7 +179,7 @@ void move_swap_rename(struct move *m)
 		log_change_release(&m->swap, ERR_LOCKED);
 	} else {
 		m->renames = copy_state(m);
-		move_submit(m, m->dir, JOB_URGENT, publish_copy, end_publish);
+		move_submit_job(m, m->dir, JOB_URGENT, publish_copy, end_publish);
 	}
 }
 

@@ -32,7 +32,7 @@ static int read_flags(struct cli *cli, struct group_plan *p)
 		return CLI_USAGE;
 	if (p->members < 1 || p->members > MEMBERS_MAX || p->was < 0 || p->was > MEMBERS_MAX)
 		return cli_fail(cli, CLI_USAGE, "a plan needs 1 to %d members", MEMBERS_MAX);
-	if (!assignor_named(name ? name : "range", &p->assignor))
+	if (!assignor_parse_name(name ? name : "range", &p->assignor))
 		return cli_fail(cli, CLI_USAGE,
 				"--assignor %s: write range, roundrobin, sticky or uniform", name);
 	return CLI_OK;

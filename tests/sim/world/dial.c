@@ -61,7 +61,7 @@ static void on_accept(void *x, void *y)
 struct conn *sim_dial(struct env *env, const struct peer_addr *addr, const struct conn_events *on,
 		      void *arg)
 {
-	struct conn *c = conn_new(actor_of(env), CONN_DIALLING);
+	struct conn *c = sim_conn_new(actor_of(env), CONN_DIALLING);
 	struct world *w = c->machine->world;
 	struct machine *to = machine_named(w, addr->host);
 
@@ -82,7 +82,7 @@ static void in_turn(struct conn *c, happen *fn, void *x)
 
 static void on_fail(void *x, void *why)
 {
-	in_turn(x, conn_fail, why);
+	in_turn(x, sim_conn_fail, why);
 }
 
 static void fail_at(struct conn *c, int64_t after_us, enum err why)
@@ -100,7 +100,7 @@ static void up(void *x, void *unused)
 	if (c->state != CONN_DIALLING)
 		return;
 	c->state = CONN_OPEN;
-	conn_flush_soon(c);
+	sim_conn_flush_soon(c);
 	if (c->on->up)
 		c->on->up(c->arg, c);
 }
@@ -149,7 +149,7 @@ static void accept_one(struct listener *l, struct conn *dialler)
 {
 	struct machine *m = l->machine;
 	uint64_t n = world_chance(m->world, STREAM_NET, (uint64_t)(m->n_actors - m->has_watchdog));
-	struct conn *c = conn_new(&m->actor[n], CONN_OPEN);
+	struct conn *c = sim_conn_new(&m->actor[n], CONN_OPEN);
 
 	c->peer = dialler;
 	dialler->peer = c;

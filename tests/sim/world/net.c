@@ -15,7 +15,7 @@ static void drop_packets(struct list *);
 
 /* ---- ends ----------------------------------------------------------------------------------- */
 
-struct conn *conn_new(struct actor *a, enum conn_state state)
+struct conn *sim_conn_new(struct actor *a, enum conn_state state)
 {
 	struct conn *c = mem_alloc(sizeof(*c));
 
@@ -90,7 +90,7 @@ static void drop_packets(struct list *l)
 	}
 }
 
-void conn_fail(void *x, void *why)
+void sim_conn_fail(void *x, void *why)
 {
 	struct conn *c = x;
 	bool is_told = c->state != CONN_FINISHING && c->on;
@@ -205,7 +205,7 @@ static void reset_back(struct conn *c)
 static void fail_stuck(void *x, void *unused)
 {
 	(void)unused;
-	conn_fail(x, (void *)(uintptr_t)ERR_TIMEOUT);
+	sim_conn_fail(x, (void *)(uintptr_t)ERR_TIMEOUT);
 }
 
 /* Nothing got through for too long, or the keepalive found nobody. */
@@ -244,7 +244,7 @@ void net_heal(struct world *w, int from, int to)
 static void fail_reset(void *x, void *unused)
 {
 	(void)unused;
-	conn_fail(x, (void *)(uintptr_t)ERR_CLOSED);
+	sim_conn_fail(x, (void *)(uintptr_t)ERR_CLOSED);
 }
 
 void net_tell_lost(struct world *w)
@@ -323,11 +323,11 @@ static void read_frames(void *x, void *unused)
 			enum err why = p->kind == PACKET_FRAME ? ERR_LIMIT : ERR_CLOSED;
 
 			mem_free(p);
-			conn_fail(c, (void *)(uintptr_t)why);
+			sim_conn_fail(c, (void *)(uintptr_t)why);
 			return;
 		}
 		c->peer->on_way -= p->n;
-		conn_flush_soon(c->peer);
+		sim_conn_flush_soon(c->peer);
 		take_frame(c, p);
 	}
 	conn_read_soon(c);
@@ -378,7 +378,7 @@ static void sim_finish(struct conn *c)
 	}
 	c->state = CONN_FINISHING;
 	drop_packets(&c->in);
-	conn_flush_soon(c);
+	sim_conn_flush_soon(c);
 }
 
 static int64_t sim_pending(const struct conn *c)

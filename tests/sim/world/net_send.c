@@ -48,7 +48,7 @@ void sim_send(struct conn *c, const struct span *v, int n)
 	list_push_back(&c->out, &p->node);
 	c->out_bytes += bytes;
 	if (c->state == CONN_OPEN)
-		conn_flush_soon(c);
+		sim_conn_flush_soon(c);
 }
 
 static void do_nothing(void *x, void *unused)
@@ -57,7 +57,7 @@ static void do_nothing(void *x, void *unused)
 	(void)unused;
 }
 
-void conn_flush_soon(struct conn *c)
+void sim_conn_flush_soon(struct conn *c)
 {
 	if (c->state != CONN_OPEN && c->state != CONN_FINISHING)
 		return;
@@ -77,7 +77,7 @@ static void flush(struct conn *c)
 		c->out_bytes -= p->n;
 		if (p->kind == PACKET_RESET) { /* the file was cut short underneath */
 			mem_free(p);
-			actor_do(c->actor, conn_fail, c, (void *)(uintptr_t)ERR_IO);
+			actor_do(c->actor, sim_conn_fail, c, (void *)(uintptr_t)ERR_IO);
 			conn_tell(c, PACKET_RESET);
 			return;
 		}
@@ -105,7 +105,7 @@ static void on_move(void *x, void *unused)
 	c->is_read_due = false;
 	c->moved(c->arg, c);
 	conn_read_soon(c);
-	conn_flush_soon(c);
+	sim_conn_flush_soon(c);
 }
 
 void net_flush(struct actor *a)

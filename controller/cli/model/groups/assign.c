@@ -2,7 +2,7 @@
  * CooperativeStickyAssignor, and the consumer protocol's uniform one (KIP-848). */
 #include "controller/cli/model/groups/assign.h"
 
-bool assignor_named(const char *name, enum assignor *out)
+bool assignor_parse_name(const char *name, enum assignor *out)
 {
 	static const struct {
 		const char *name;

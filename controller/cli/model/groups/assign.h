@@ -4,7 +4,7 @@
 #include "common/base/base.h"
 
 enum assignor { ASSIGN_RANGE, ASSIGN_ROUNDROBIN, ASSIGN_STICKY, ASSIGN_UNIFORM };
-bool assignor_named(const char *name, enum assignor *);
+bool assignor_parse_name(const char *name, enum assignor *);
 
 struct assign_topic { /* in the order of their names */
 	int32_t n_partitions;

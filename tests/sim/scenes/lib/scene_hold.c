@@ -159,7 +159,7 @@ void let_go(struct stage *s)
 
 static void fail(struct conn *c)
 {
-	actor_do(c->actor, conn_fail, c, (void *)(uintptr_t)ERR_CLOSED);
+	actor_do(c->actor, sim_conn_fail, c, (void *)(uintptr_t)ERR_CLOSED);
 }
 
 void lose_held(struct stage *s)
