@@ -36,13 +36,13 @@ uint64_t prng_u64(struct prng *p)
  * lie. */
 uint64_t prng_below(struct prng *p, uint64_t n)
 {
-	uint64_t skip, r;
+	uint64_t r;
 
 	ASSERT(n > 0);
-	skip = (UINT64_MAX - n + 1) % n; /* 2^64 mod n: the part of the range that would bias */
+	/* Values below 2^64 mod n would bias.  That is less than n, so it is rarely computed. */
 	do
 		r = prng_u64(p);
-	while (r < skip);
+	while (r < n && r < (UINT64_MAX - n + 1) % n);
 	return r % n;
 }
 

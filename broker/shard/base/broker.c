@@ -26,8 +26,12 @@ uint64_t partition_key(struct uuid topic_id, int32_t partition)
 struct shard *broker_shard(const struct broker *b, struct uuid topic_id, int32_t partition)
 {
 	ASSERT(b->n_shards > 0);
-	uint64_t h = partition_key(topic_id, 0) % (uint64_t)b->n_shards;
-	return b->shards[(h + (uint64_t)(uint32_t)partition) % (uint64_t)b->n_shards];
+	uint64_t n = (uint64_t)b->n_shards, h = partition_key(topic_id, 0);
+
+	/* The same shard, without the two divisions. */
+	if ((n & (n - 1)) == 0)
+		return b->shards[(h + (uint32_t)partition) & (n - 1)];
+	return b->shards[(h % n + (uint32_t)partition) % n];
 }
 
 bool broker_addr(const struct broker *b, const struct image *im, int32_t id, struct peer_addr *at)
