@@ -88,12 +88,12 @@ class Cluster:
         for key, value in self.controller_conf.items():
             args += ["--controller-config", f"{key}={value}"]
         try:
-            self.weir(*args, timeout=60)
+            started = self.weir(*args, "-o", "json", timeout=60)
         except Failed:
             self.show_logs()
             self.__exit__(None, None, None)
             raise
-        self.refresh()
+        self.store_nodes(json.loads(started.stdout)["items"])
         return self
 
     def __exit__(self, kind, value, tb):
@@ -129,7 +129,9 @@ class Cluster:
         return json.loads(self.weir(*args, "-o", "json", check=check).stdout)
 
     def refresh(self):
-        items = self.json("local", "status", check=False)["items"]  # exit 1: not all of them run
+        self.store_nodes(self.json("local", "status", check=False)["items"])  # exit 1: not all of them run
+
+    def store_nodes(self, items):
         self.nodes = {int(i["id"]): i for i in items}
         self.brokers = {k: v for k, v in self.nodes.items() if v["role"] == "broker"}
         self.bootstrap = ",".join(b["address"] for b in self.brokers.values())
@@ -195,12 +197,12 @@ class Cluster:
 
     def check_files(self):
         """Everything that the story left behind is what its format says, whoever wrote it."""
-        for node in self.brokers.values():
-            dirs = [base for base, _, files in os.walk(node["dir"]) if "meta.properties" in files]
-            if dirs:
-                done = subprocess.run([WEIR, "log", "verify", *dirs], stdout=subprocess.PIPE,
-                                      stderr=subprocess.STDOUT, text=True, timeout=60 * PATIENCE)
-                expect_eq(done.returncode, 0, done.stdout)
+        dirs = [base for node in self.brokers.values()
+                for base, _, files in os.walk(node["dir"]) if "meta.properties" in files]
+        if dirs:
+            done = subprocess.run([WEIR, "log", "verify", *dirs], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                  text=True, timeout=60 * len(self.brokers) * PATIENCE)
+            expect_eq(done.returncode, 0, done.stdout)
 
     # ---- what went wrong ------------------------------------------------------------------
 
