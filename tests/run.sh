@@ -60,6 +60,12 @@ is_wanted() {
 	return 1
 }
 
+# show_failures LOG: the failed tests come last, so that a run that is cut short still names them.
+show_failures() {
+	tail -n 40 "$1" | grep -av '^PASS '
+	grep -a '^FAIL ' "$1" | head -n 20 | cut -c 1-1000
+}
+
 # run_part STEPS NAME COMMAND...: runs the command if one of the steps is wanted, and records its counts.
 run_part() {
 	is_wanted "$1" || return 0
@@ -74,7 +80,7 @@ run_part() {
 	fi
 	awk -v status=$status -f tests/lib/count.awk "$log" | tee -a $logs/counts | {
 		read -r passed failed skipped
-		[ "$failed" = 0 ] || tail -n 60 "$log"
+		[ "$failed" = 0 ] || show_failures "$log"
 		echo "$name: $passed passed, $failed failed, $skipped skipped ($(($(date +%s) - started)) s)"
 	}
 	[ $status = 0 ] || grep -aq '^FAIL ' "$log" || echo "FAIL exit code $status" >>"$log"
