@@ -100,11 +100,16 @@ PKG_LIBS   += $(if $(filter release,$(BUILD)),-l:libstdc++.a -static-libgcc,-lst
 CPPFLAGS += -D_GNU_SOURCE -I. -I$(GEN) $(PKG_CFLAGS)
 CFLAGS   += -std=gnu23 $(DEBUG_INFO) $(MODE) -fPIE -fno-plt -fno-omit-frame-pointer -ffile-prefix-map=$(CURDIR)=.
 # Compute as on x86, where char is signed and a * b + c is rounded twice.
-CFLAGS   += $(if $(filter x86_64%,$(shell $(CC) -dumpmachine 2>/dev/null)),,-fsigned-char -ffp-contract=off)
+MACHINE  := $(shell $(CC) -dumpmachine 2>/dev/null)
+CFLAGS   += $(if $(filter x86_64%,$(MACHINE)),,-fsigned-char -ffp-contract=off)
 ifeq ($(BUILD),asanubsan)
 # Without hardening, a start needs few relocations.
 LDFLAGS  += -no-pie
-SANITIZER_OPTIONS := $(B)/obj/tests/sanitizer/options.o
+# gcc's shared runtime is a tenth slower: each of its hooks looks up thread-local data.
+LDFLAGS  += $(if $(is_clang),,-static-libasan)
+LDFLAGS  += -Wl,--wrap=__asan_register_globals,--wrap=__asan_unregister_globals
+SANITIZER_OBJECTS := $(B)/obj/tests/sanitizer/options.o $(B)/obj/tests/sanitizer/globals.o
+LAZY_LIBRARIES := $(if $(filter x86_64%,$(MACHINE)),$(B)/obj/tests/sanitizer/lazy_libraries.o $(B)/lazy/calls.o)
 else
 LDFLAGS  += -pie -Wl,-z,relro,-z,now,-z,separate-code
 endif
@@ -264,7 +269,18 @@ $(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter
 	$(PKG_LIBS)
 endef
 
-$(PROGRAMS) $(TESTS) $(TOOLS) $(FUZZERS): $(SANITIZER_OPTIONS)
+$(B)/lazy/calls.o: tests/sanitizer/lazy_calls.S $(LIBCOMMON) $(LIBCLI)
+	@mkdir -p $(@D)
+	$(call say,AS)
+	@nm -uj $(filter %.a,$^) | sed -n 's/^\(curl\|rd_kafka\)_.*/stub &/p' | grep -v ' curl_setup_' | \
+		sort -u >$(@D)/lazy_names.inc
+	$(Q)$(CC) -I$(@D) -c -o $@ $<
+
+# lld links the hundreds of test programs in a fraction of the time.  Shipped programs never use it.
+LLD := $(if $(filter x86_64%,$(MACHINE)),$(wildcard /usr/lib/llvm-19/bin/ld.lld))
+$(TESTS) $(TOOLS) $(FUZZERS): private LDFLAGS += $(if $(LLD),-B$(dir $(LLD)) -fuse-ld=lld)
+$(PROGRAMS) $(TESTS) $(TOOLS) $(FUZZERS): $(SANITIZER_OBJECTS)
+$(B)/weir-broker $(B)/weir: $(LAZY_LIBRARIES)
 $(B)/weir-broker: $(B)/obj/broker/main.o $(LIBBROKER) $(LIBCOMMON)
 	$(link)
 $(B)/weir-controller: $(B)/obj/controller/main.o $(LIBCONTROLLER) $(LIBCOMMON)

@@ -19,7 +19,7 @@ test="kcat python3 python3-confluent-kafka openssl clang-19 procps libclang-rt-1
 # Prometheus is absent because its package starts a service: tests/packages unpacks it into a cache.
 # The Kerberos services do not start without a database; the tests run their own on loopback.
 # llvm has the symbolizer that puts function names into the reports of clang's sanitizers.
-test_optional="git:git ccache ca-certificates llvm-19 clang-format-19 clang-tidy-19 cppcheck shellcheck mypy valgrind
+test_optional="git:git ccache lld-19 ca-certificates llvm-19 clang-format-19 clang-tidy-19 cppcheck shellcheck mypy valgrind
 	strace iproute2 mount e2fsprogs btrfs-progs man-db mandoc zsh fish
 	krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi
 	python3-pip python3-yaml python3-kafka npm:npm"
