@@ -50,6 +50,8 @@ FLAGS_ubsan     = -O1 $(SAN_undefined)
 # The tables for UBSan's messages are 40 % of the cost of a start, and tests start tens of
 # thousands.  So this build traps, and reports only the stack; BUILD=ubsan also names the fault.
 FLAGS_asanubsan = -O1 $(SAN_address) $(SAN_undefined) -fsanitize-undefined-trap-on-error
+# clang would merge the traps of a function, and the report would have no line number.
+FLAGS_asanubsan += $(if $(is_clang),-Xclang -mllvm -Xclang -ubsan-unique-traps)
 FLAGS_tsan      = -O0 -fsanitize=thread
 FLAGS_fuzz      = -O1 $(SAN_address) $(SAN_undefined) -fsanitize=fuzzer-no-link
 MODE := $(FLAGS_$(BUILD))
