@@ -39,6 +39,11 @@ def start_endless_move(c):
     c.weir("replicas", "set-factor", "t", "3", "--throttle", "1kB/s", "--no-wait")
 
 
+def replicate_record(c, p, record):
+    send_ok(p, "t", record)
+    wait_for(lambda: record in c.log_bytes(2, "t"), 30, "the record to reach broker 2")
+
+
 def read_under_replicated(c):
     return metrics(c, 1)["kafka_server_replicamanager_underreplicatedpartitions", ()]
 
@@ -57,18 +62,27 @@ def no_throttle_holds_back_a_follower_that_writes_wait_for():
     for side in ("leader", "follower"):
         with Cluster(2, LAG_FOR_EVER) as c:
             c.create("t", [[1, 2]], min_insync_replicas=1)
-            set_config(c, BROKER, "", **{f"{side}.replication.throttled.rate": 1})
-            set_config(c, TOPIC, "t", **{f"{side}.replication.throttled.replicas": "*"})
             c.weir("brokers", "fence", "2")
             c.wait_isr("t", [1])
             p = producer(c)
-            records = [b"first" * 1000, b"second", b"third"]
-            send_ok(p, "t", records[0])
-            wait_for(lambda c=c: b"first" in c.log_bytes(2, "t"), 30, "the record that uses up the rate")
-            send_ok(p, "t", records[1])
+            # Leaving the ISR resets "caught up". Three records in lockstep make the leader see it again.
+            records = [b"step 1", b"step 2", b"step 3"]
+            for record in records:
+                replicate_record(c, p, record)
+            set_config(c, BROKER, "", **{f"{side}.replication.throttled.rate": 1})
+            set_config(c, TOPIC, "t", **{f"{side}.replication.throttled.replicas": "*"})
+            c.weir("topics", "create", "other")    # returns once the brokers have the current metadata
+            records += [b"first" * 1000, b"second"]
+            replicate_record(c, p, records[-2])    # it uses up the rate
+            send_ok(p, "t", records[-1])
             c.weir("brokers", "unfence", "2")
-            send_ok(p, "t", records[2])
-            c.wait_isr("t", [1, 2])
+
+            # Until the leader has learnt of the unfencing, a write does not wait for the follower.
+            def write_and_check_isr(c=c, p=p, records=records):
+                records.append(b"later")
+                send_ok(p, "t", records[-1])
+                return sorted(c.partition("t")["isr"]) == [1, 2]
+            wait_for(write_and_check_isr, 30, "the follower to join the ISR")
             expect_eq(values(c, "t"), records, f"the records, with the {side}'s throttle")
 
 
