@@ -107,7 +107,7 @@ CFLAGS   += $(if $(filter x86_64%,$(MACHINE)),,-fsigned-char -ffp-contract=off)
 ifeq ($(BUILD),asanubsan)
 # Without hardening, a start needs few relocations.
 LDFLAGS  += -no-pie
-# gcc's shared runtime is a tenth slower: each of its hooks looks up thread-local data.
+# gcc's shared runtime is slower: each of its hooks looks up thread-local data.
 LDFLAGS  += $(if $(is_clang),,-static-libasan)
 LDFLAGS  += -Wl,--wrap=__asan_register_globals,--wrap=__asan_unregister_globals
 SANITIZER_OBJECTS := $(B)/obj/tests/sanitizer/options.o $(B)/obj/tests/sanitizer/globals.o
@@ -271,6 +271,7 @@ $(Q)$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter
 	$(PKG_LIBS)
 endef
 
+# One stub for each function that Weir calls in the two libraries; curl_setup_* are its own.
 $(B)/lazy/calls.o: tests/sanitizer/lazy_calls.S $(LIBCOMMON) $(LIBCLI)
 	@mkdir -p $(@D)
 	$(call say,AS)

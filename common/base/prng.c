@@ -39,7 +39,7 @@ uint64_t prng_below(struct prng *p, uint64_t n)
 	uint64_t r;
 
 	ASSERT(n > 0);
-	/* Values below 2^64 mod n would bias.  That is less than n, so it is rarely computed. */
+	/* Reject values below 2^64 mod n.  Testing r < n first nearly always saves a division. */
 	do
 		r = prng_u64(p);
 	while (r < n && r < (UINT64_MAX - n + 1) % n);

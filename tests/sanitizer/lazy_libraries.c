@@ -1,7 +1,7 @@
 /* lazy_libraries.c - the programs of the asanubsan build load libcurl and librdkafka on first use.
  *
- * These two bring 25 more libraries, which are a third of the cost of a sanitized start.  The tests
- * start the programs over 20,000 times, and few of those runs call either library. */
+ * Loading them and their dependencies is a large part of a sanitized start.  The tests start the
+ * programs thousands of times, and few of those runs call either library. */
 #include <dlfcn.h>
 #include <stdatomic.h>
 #include <stdio.h>

@@ -234,7 +234,7 @@ static bool look(struct cli *cli, const struct topic_partition *tp, struct sight
 
 		offsets_load(cli, &v, &name, 1, &offsets);
 		*out = (struct sight){ p->leader, p->leader_epoch, p->isr, p->replicas,
-				       *offsets_find_replica(&offsets, t, tp->partition) };
+				       *offsets_find_partition(&offsets, t, tp->partition) };
 	}
 	view_fini(&v);
 	return *code == CLI_OK;

@@ -62,7 +62,7 @@ static int cmd_isr_describe(struct cli *cli)
 	offsets_load(cli, &v, &name, 1, &at);
 	out_begin(&o, cli, "IsrDescription", columns, ARRAY_LEN(columns));
 	for (int32_t i = 0; i < p->replicas.n; i++)
-		replica_row(&o, p, &s, offsets_find_replica(&at, s.topic, s.partition), i);
+		replica_row(&o, p, &s, offsets_find_partition(&at, s.topic, s.partition), i);
 	out_end(&o);
 out:
 	view_fini(&v);

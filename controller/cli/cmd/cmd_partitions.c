@@ -133,7 +133,7 @@ static void describe(struct cli *cli, const struct view *v, const struct image_t
 	struct out o;
 
 	offsets_load(cli, v, &name, 1, &offsets);
-	at = offsets_find_replica(&offsets, t, number);
+	at = offsets_find_partition(&offsets, t, number);
 	if (cli->format == FORMAT_TABLE || cli->format == FORMAT_WIDE) {
 		printf("%s-%d   leader %s   leader epoch %d   partition epoch %d   ISR {%s}   "
 		       "min.insync.replicas %s\n",

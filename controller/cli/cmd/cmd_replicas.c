@@ -624,7 +624,7 @@ static int cmd_replicas_status(struct cli *cli)
 	view_walk_init(&w, &v, NULL, 0);
 	while (view_walk_partition(&w))
 		if (image_is_moving(w.partition))
-			status_row(&o, &w, offsets_find_replica(&at, w.topic, w.number));
+			status_row(&o, &w, offsets_find_partition(&at, w.topic, w.number));
 	out_end(&o);
 	fflush(stdout);
 	plan_warn_of_damage(cli, &v, &moving);

@@ -221,7 +221,7 @@ static void print_topic(const struct described *d, const struct image_topic *t, 
 	for (int32_t p = 0; p < t->n_partitions; p++) {
 		const struct image_partition *one = image_partition(t, p);
 
-		describe_row(&o, t, p, offsets_find_replica(d->at, t, p));
+		describe_row(&o, t, p, offsets_find_partition(d->at, t, p));
 		starred |= census_is_preferred(one);
 		banged |= one->replicas.n && !image_ids_has(&one->isr, one->replicas.v[0]);
 	}
@@ -281,7 +281,7 @@ static void json_topic(struct json *j, const struct described *d, const struct i
 	json_close(j);
 	json_array(j, "partitions");
 	for (int32_t p = 0; p < t->n_partitions; p++)
-		json_partition(j, image_partition(t, p), p, offsets_find_replica(d->at, t, p));
+		json_partition(j, image_partition(t, p), p, offsets_find_partition(d->at, t, p));
 	json_close(j);
 	json_close(j);
 }

@@ -150,8 +150,8 @@ static struct partition_offsets *first_of(const struct offsets *o, struct str to
 	return low < o->n && str_eq(o->v[low].topic->name, topic) ? &o->v[low] : NULL;
 }
 
-const struct replica_offsets *offsets_find_replica(const struct offsets *o,
-						   const struct image_topic *topic, int32_t number)
+const struct replica_offsets *
+offsets_find_partition(const struct offsets *o, const struct image_topic *topic, int32_t number)
 {
 	const struct partition_offsets *first = first_of(o, topic->name);
 

@@ -32,8 +32,8 @@ void offsets_add_topic(struct cli *, struct topic_selection *, const struct imag
 /* As offsets_load, but an empty selection loads nothing. */
 void offsets_load_selection(struct cli *, const struct view *, struct topic_selection *,
 			    struct offsets *);
-const struct replica_offsets *offsets_find_replica(const struct offsets *,
-						   const struct image_topic *, int32_t number);
+const struct replica_offsets *offsets_find_partition(const struct offsets *,
+						     const struct image_topic *, int32_t number);
 
 struct epoch_query { /* an OffsetForLeaderEpoch request for one partition */
 	struct topic_partition partition;

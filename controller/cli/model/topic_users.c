@@ -72,7 +72,7 @@ void topic_users_load(struct cli *cli, const struct view *v, struct topic_users 
 static int64_t count_from(const struct topic_users *u, const struct image_topic *t, int32_t number,
 			  int64_t from)
 {
-	const struct replica_offsets *at = offsets_find_replica(&u->offsets, t, number);
+	const struct replica_offsets *at = offsets_find_partition(&u->offsets, t, number);
 
 	return !at || at->hw < 0 || at->start < 0 ? -1
 						  : i64_max(at->hw - i64_max(at->start, from), 0);

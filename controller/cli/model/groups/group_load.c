@@ -322,7 +322,7 @@ static void load_missing_ends(struct cli *cli, const struct view *v, struct grou
 
 			if (!lacks_end(all.v[k], i))
 				continue;
-			r = offsets_find_replica(&at, p->topic, p->number);
+			r = offsets_find_partition(&at, p->topic, p->number);
 			p->start = r->start;
 			p->end = r->hw;
 		}

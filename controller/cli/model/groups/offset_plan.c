@@ -77,7 +77,7 @@ static void load_bounds(struct cli *cli, const struct view *v, struct offset_pla
 		for (int i = 0; i < plans[k].n; i++) {
 			struct group_partition *p = &plans[k].v[i].at;
 			const struct replica_offsets *r =
-				offsets_find_replica(&at, p->topic, p->number);
+				offsets_find_partition(&at, p->topic, p->number);
 
 			p->start = r->start;
 			p->end = r->hw;

@@ -238,7 +238,7 @@ static void load_log_starts(struct cli *cli, const struct view *v, const struct 
 	offsets_load(cli, v, &name, 1, &all);
 	out->partitions = arena_must(&cli->mem, sizeof(*out->partitions) * (size_t)t->n_partitions);
 	for (int32_t i = 0; i < t->n_partitions; i++) {
-		const struct replica_offsets *at = offsets_find_replica(&all, t, i);
+		const struct replica_offsets *at = offsets_find_partition(&all, t, i);
 		Weir__PurgedPartition *p;
 
 		if (partition >= 0 && i != partition)
