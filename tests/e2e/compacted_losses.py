@@ -3,6 +3,7 @@
 import json
 import os
 import sys
+from concurrent import futures
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
@@ -189,33 +190,86 @@ def a_kill_does_not_make_a_new_copy_begin_again():
         expect_eq(count_refetches(c, 1), 1, "the refetches of broker 1")
 
 
+def elect_damaged_log(c, is_closed=False):
+    """Broker 2 leads alone, with a flipped bit in a record that broker 1 has too.  Returns the table."""
+    c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact")
+    p = producer(c)
+    send_ok(p, "t", b"first", key=b"a")
+    c.weir("topics", "compact", "t")
+    for key in range(8):
+        send_ok(p, "t", os.urandom(20000), key=b"%d" % key)
+    if is_closed:
+        c.weir("topics", "compact", "t")
+    table = read_table(c)
+    stop(c, 2)
+    c.wait_isr("t", [1])
+    send_ok(p, "t", b"lost", key=b"z")
+    c.kill(1)
+    flip(max(Path(c.log_dir(2, "t")).glob("*.log"), key=lambda path: path.stat().st_size), 110000, 1)
+    c.restart(2)
+    wait_for(lambda: elect_unclean(c) == 2, 30, "the unclean election")
+    return table
+
+
+def expect_repair_from_broker_1(c, table):
+    c.restart(1)
+    c.wait_isr("t", [1, 2])
+    for broker in (2, 1):
+        c.weir("leaders", "elect", "t-0", "--to", str(broker))
+        expect(read_table(c) == table, f"the table of broker {broker} differs")
+
+
 @test
 def followers_repair_the_elected_log_before_they_replace_their_own():
     """The damage is in a closed segment, or in the active one, which a killed follower has not flushed."""
     for is_closed in (True, False):
         with Cluster(2) as c:
-            c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact")
-            p = producer(c)
-            send_ok(p, "t", b"first", key=b"a")
-            c.weir("topics", "compact", "t")
-            for key in range(8):
-                send_ok(p, "t", os.urandom(5000), key=b"%d" % key)
-            if is_closed:
-                c.weir("topics", "compact", "t")
-            table = read_table(c)
-            stop(c, 2)
-            c.wait_isr("t", [1])
-            send_ok(p, "t", b"lost", key=b"z")
-            c.kill(1)
-            segment = max(Path(c.log_dir(2, "t")).glob("*.log"), key=lambda path: path.stat().st_size)
-            flip(segment, 12000, 1)
-            c.restart(2)
-            wait_for(lambda c=c: elect_unclean(c) == 2, 30, "the unclean election")
+            expect_repair_from_broker_1(c, elect_damaged_log(c, is_closed))
+
+
+@test
+def followers_keep_their_log_while_a_slow_repair_of_the_elected_one_begins():
+    """The repair reads the segment again after closing it, and the follower fetches meanwhile."""
+    slow = {"log.scrub.bytes.per.second": 8000, "log.cleaner.io.max.bytes.per.second": 128000}
+    with Cluster(2, {**slow, "replica.fetch.backoff.ms": 20}) as c:
+        expect_repair_from_broker_1(c, elect_damaged_log(c))
+
+
+@test
+def writes_to_the_elected_log_do_not_exempt_its_segment_from_the_check():
+    """The segment is then not on the device, and below the minimum ISR it is not committed either."""
+    for min_isr in (1, 2):
+        with Cluster(2) as c:
+            table = elect_damaged_log(c)
+            c.weir("configs", "set", "topics/t", f"min.insync.replicas={min_isr}")
+            send_ok(producer(c, acks=1), "t", b"other", key=b"c")
+            expect_repair_from_broker_1(c, {**table, b"c": b"other"})
+
+
+@test
+def buffered_appends_to_the_elected_log_are_no_damage():
+    """With flush.ack=fsync, the last of several small appends are only in the journal."""
+    with Cluster(2) as c:
+        c.create("t", [[1, 2]], min_insync_replicas=1, cleanup_policy="compact", flush_ack="fsync")
+        p = producer(c)
+        send_ok(p, "t", b"first", key=b"a")
+        c.weir("topics", "compact", "t")
+        stop(c, 2)
+        c.wait_isr("t", [1])
+        send_ok(p, "t", b"lost", key=b"z")
+        c.kill(1)
+        elect_broker_2(c)
+        p = producer(c)
+
+        def has_rejoined():
+            for _ in range(50):
+                send_ok(p, "t", b"small", key=b"d")
+            return len(c.partition("t")["isr"]) == 2
+        with futures.ThreadPoolExecutor(1) as pool:
+            rejoined = pool.submit(wait_for, has_rejoined, 60, "broker 1 to rejoin the ISR")
             c.restart(1)
-            c.wait_isr("t", [1, 2])
-            for broker in (2, 1):
-                c.weir("leaders", "elect", "t-0", "--to", str(broker))
-                expect_eq(read_table(c), table, f"the table of broker {broker} (closed: {is_closed})")
+            rejoined.result()
+        expect_eq((count_refetches(c, 1), "corrupt" in c.log_text(2)), (1, False), "the refetches, and a report of damage")
 
 
 @test

@@ -95,6 +95,25 @@ def consumers_get_no_damaged_batch_of_any_segment():
 
 
 @test
+def a_repair_does_not_wait_for_the_roll_that_would_store_an_abort():
+    with Cluster(2) as c:
+        c.create("t", [[1, 2]], segment_bytes=1 << 20)
+        p = producer(c, transactional_id="long", transaction_timeout_ms=600000)
+        p.init_transactions()
+        p.begin_transaction()
+        send_ok(p, "t", b"aborted")
+        wanted = write(c, "t", 400000, n=4)
+        c.weir("local", "down")
+        flip(c.log_dir(1, "t"), 1, VALUE)
+        start(c)
+        lead_with(c, "t", 1, (1, 2))
+        p.abort_transaction()
+        wanted += write(c, "t", 10, n=1)
+        expect(values(c, "t") == wanted, "the records differ")
+        equal_replicas(c, "t", replicas=(1, 2))
+
+
+@test
 def a_search_by_time_skips_no_damaged_batch():
     def search():
         with contextlib.suppress(KafkaException):

@@ -13,7 +13,12 @@ static enum err begin_check(struct scrub_round *);
 static void check_some(struct scrub_round *, int64_t bytes);
 static enum err check_txns(struct scrub_round *);
 
-/* Only a segment that is on the device and committed. */
+/* On the device and committed: only such a segment can be replaced. */
+static bool is_settled(const struct plog *l, int32_t i, const struct scrub_order *o)
+{
+	return !l->v[i].dirty && plog_segment_end(l, i) <= o->bound;
+}
+
 static int32_t segment_for(const struct plog *l, const struct scrub_order *o)
 {
 	int32_t i = plog_segment_of(l, o->from);
@@ -21,7 +26,7 @@ static int32_t segment_for(const struct plog *l, const struct scrub_order *o)
 	while (i < l->n - 1 && plog_segment_end(l, i) <= o->from)
 		i++;
 	if (l->failed || o->from >= l->end || (i == l->n - 1 && l->v[i].bytes == 0) ||
-	    l->v[i].dirty || plog_segment_end(l, i) > o->bound)
+	    (o->from >= o->required_to && !is_settled(l, i, o)))
 		return -1;
 	return i;
 }
@@ -58,8 +63,10 @@ struct scrub *scrub_new(struct plog *l, struct env *env, const struct scrub_orde
 	r->home = (struct segment_home){ .env = env, .dir = r->dir };
 	r->is.base = l->v[i].base;
 	r->is.end = plog_segment_end(l, i);
-	r->is.is_active = i == l->n - 1;
-	r->bytes = l->v[i].bytes;
+	r->is.is_active = i == l->n - 1 || !is_settled(l, i, o);
+	/* The check opens the file itself, so it does not see buffered appends. */
+	r->bytes =
+		l->v[i].file ? file_count_written(l->v[i].file, 0, l->v[i].bytes) : l->v[i].bytes;
 	r->is_dense = !plog_has_holes(l);
 	r->interval_bytes = l->config.index_interval_bytes;
 	r->exchange = (struct plog_exchange){ .env = env,
@@ -102,8 +109,8 @@ bool scrub_is_current(struct scrub *s, const struct plog *l)
 {
 	const struct plog_exchange *x = scrub_exchange(s);
 
-	return s->is_active ? l->generation == x->generation && l->v[l->n - 1].base == s->base
-			    : plog_exchange_fits(l, x);
+	return s->is_active && l->v[l->n - 1].base == s->base ? l->generation == x->generation
+							      : plog_exchange_fits(l, x);
 }
 
 struct plog_exchange *scrub_exchange(struct scrub *s)

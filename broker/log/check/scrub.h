@@ -30,6 +30,9 @@ struct scrub_order {
 	int32_t n_epochs;
 	struct aborted_txn *aborted; /* the same: all that are known of the log */
 	int32_t n_aborted;
+	/* If `from` is below it, a segment that ends above `bound` or is not on the device is not
+	 * skipped, but checked like the active one. */
+	int64_t required_to;
 };
 enum scrub_state {
 	SCRUB_ON,
@@ -43,7 +46,7 @@ struct scrub {
 	enum scrub_state state;
 	enum err err;
 	int64_t base, end;     /* of the segment */
-	bool is_active;        /* it was, at scrub_new */
+	bool is_active;        /* it was at scrub_new, or is checked as if: see required_to */
 	const char *what;      /* ROTTEN: the first thing that is wrong */
 	int64_t from, to;      /* ROTTEN: offsets that cannot be read; none: only its indexes
 				  are wrong.  WANTS: see there */

@@ -83,13 +83,31 @@ bool scrub_run_start(struct partition *p)
 	return true;
 }
 
-/* What others have, and whose aborted transactions are written down. */
+/* The run is the pass that scrubbing_confirm_log waits for.  It must not end as complete unless it
+ * has read every segment, and has noted all damage. */
+static bool is_confirming(const struct scrub_run *r)
+{
+	return !r->is_urgent && r->p->scrubbed.haste == SCRUB_HASTE;
+}
+
+/* Below the minimum ISR the high watermark waits for the followers, and after a loss those wait for
+ * the repair. */
+static int64_t find_repairable_end(const struct partition *p)
+{
+	bool is_awaited = p->scrubbed.hastened_epoch > 0 && partition_is_leader(p) &&
+			  !replica_has_enough(&p->replica);
+
+	return i64_min(is_awaited ? p->replica.log_end : p->replica.high_watermark,
+		       aborts_told_to(p));
+}
+
 static struct scrub_order order_for(const struct scrub_run *r)
 {
 	const struct partition *p = r->p;
 	int64_t from = r->is_urgent ? p->scrubbed.suspect : p->scrubbed.next;
 	struct scrub_order o = { .from = i64_max(from, plog_start(p->log)),
-				 .bound = i64_min(p->replica.high_watermark, aborts_told_to(p)),
+				 .bound = find_repairable_end(p),
+				 .required_to = is_confirming(r) ? p->scrubbed.haste_end : 0,
 				 .clean_to = p->compacted_to,
 				 .expired_to =
 					 plog_was_compacted(p->log) ? p->reconcile.expired_to : 0,
@@ -287,7 +305,7 @@ static void found_rotten(struct scrub_run *r)
 
 	if (r->s->is_active) {
 		(void)!scrubbing_suspect(p, r->s->base);
-		end(r, 0);
+		end(r, is_confirming(r) ? SOON_MS : 0);
 		return;
 	}
 	if (!r->has_tried && has_failed_before(r)) {
@@ -502,6 +520,7 @@ static void put_off(struct scrub_run *r)
 			  F_Z("partition", r->p->dir_name), F_I64("segment", r->s->base),
 			  F_Z("why", err_text(e)));
 		scrubbing_postpone(r->p, r->s->base, r->s->end, &state);
+		r->again_ms = is_confirming(r) ? AGAIN_MS : 0;
 		return;
 	}
 	if (e == ERR_NOSPACE)

@@ -6,8 +6,11 @@
 #include <stdio.h>
 
 #include "broker/shard/dirs/dirs.h"
+#include "broker/shard/partition/aborts.h"
 #include "broker/shard/partition/log_roll.h"
 #include "broker/shard/partition/partition.h"
+#include "broker/shard/partition/partition_rebuild.h"
+#include "broker/shard/partition/persist.h"
 #include "broker/shard/base/shard.h"
 #include "broker/shard/tasks/compacting.h"
 #include "broker/shard/tasks/damage_hint.h"
@@ -138,6 +141,15 @@ static bool is_active(const struct partition *p, int64_t offset)
 	return plog_segment_base(p->log, offset) == plog_segment_base(p->log, plog_end(p->log));
 }
 
+/* The repair of a segment needs its aborted transactions on disk, and the next roll, which would
+ * store them, may be days away. */
+static void store_aborts(struct partition *p, int64_t offset)
+{
+	if (plog_segment_base(p->log, aborts_told_to(p)) <= offset && !persist_is_busy(p) &&
+	    !partition_know_producers(p))
+		persist_producers(p, plog_end(p->log));
+}
+
 /* A suspect stays until its segment is closed, synced and committed. */
 static void start_run(struct partition *p)
 {
@@ -147,12 +159,13 @@ static void start_run(struct partition *p)
 		return;
 	if (!s->is_urgent && s->haste == SCRUB_HASTE_DUE) {
 		s->haste = SCRUB_HASTE;
+		s->haste_end = plog_end(p->log);
 		s->next = 0;
 	}
-	if (scrub_run_start(p))
+	if (scrub_run_start(p) || (s->is_urgent && is_active(p, s->suspect)))
 		s->is_urgent = false;
 	else if (s->is_urgent)
-		s->is_urgent = !is_active(p, s->suspect);
+		store_aborts(p, s->suspect);
 	else
 		scrubbing_over(p, 0);
 }
@@ -282,6 +295,7 @@ bool scrubbing_confirm_log(struct partition *p)
 {
 	struct scrubbed *s = &p->scrubbed;
 	bool is_busy = scrubbing_get_queue(p)->at == p || s->is_urgent || s->is_rolling;
+	bool has_damage = s->note && s->note->n > 0;
 
 	if (!is_on(p->shard))
 		return true;
@@ -290,11 +304,11 @@ bool scrubbing_confirm_log(struct partition *p)
 		s->haste = SCRUB_HASTE_DUE;
 	}
 	if (s->haste != SCRUB_CALM && !p->move) {
-		if (!is_busy)
+		if (!is_busy && !has_damage)
 			queue_pass(p);
 		return false;
 	}
-	return (p->move || (!s->is_urgent && !s->is_rolling)) && (!s->note || s->note->n == 0);
+	return (p->move || (!s->is_urgent && !s->is_rolling)) && !has_damage;
 }
 
 /* Like the scrubber, it compares only committed batches with the recorded epochs. */

@@ -39,6 +39,7 @@ struct scrubbed { /* of a partition */
 	int64_t suspect;         /* is_urgent: a look at this one's segment comes first */
 	enum scrub_haste haste;
 	int32_t hastened_epoch; /* the loss epoch of the last such pass */
+	int64_t haste_end;      /* SCRUB_HASTE: the log end when the pass began */
 	bool is_urgent;
 	uint8_t trust_period; /* in which its log last forgot what was verified */
 	bool is_rolling; /* its active segment is damaged */

@@ -14,7 +14,7 @@ struct story {
 	uint8_t *replica; /* everything, as another one has it */
 	int64_t n_replica;
 	bool is_alone;
-	int64_t clean_to;
+	int64_t clean_to, required_to, n_uncommitted;
 };
 
 static void begin_with(struct story *s, uint64_t seed, int64_t segment_bytes)
@@ -46,7 +46,8 @@ static void end(struct story *s)
 static struct scrub *next(struct story *s, int64_t from)
 {
 	struct scrub_order o = { .from = from,
-				 .bound = plog_end(s->kit.l),
+				 .bound = plog_end(s->kit.l) - s->n_uncommitted,
+				 .required_to = s->required_to,
 				 .clean_to = s->clean_to,
 				 .epochs = mem_alloc(8 * sizeof(struct epoch_entry)) };
 
@@ -132,6 +133,51 @@ static void flip(struct story *s, const char *path, int64_t at, int bit)
 
 	if (EXPECT(fakefs_get(&s->kit.fs, path, &bytes, &n) && at < n))
 		((uint8_t *)(uintptr_t)bytes)[at] ^= (uint8_t)(1 << bit);
+}
+
+/* Returns the end of the last segment that is checked; `rotten` gets the base of a damaged one. */
+static int64_t check_batches(struct story *s, int64_t *rotten)
+{
+	struct scrub *scrub;
+	int64_t from = 0;
+
+	*rotten = -1;
+	for (; (scrub = next(s, from)); scrub_free(scrub)) {
+		for (int i = 0; i < 1000 && scrub->state == SCRUB_ON; i++)
+			scrub_work(scrub, 300);
+		if (scrub->state != SCRUB_SOUND &&
+		    EXPECT(scrub->state == SCRUB_ROTTEN && scrub->is_active))
+			*rotten = scrub->base;
+		from = scrub->end;
+	}
+	return from;
+}
+
+TEST(segments_that_are_uncommitted_or_unflushed_are_checked_only_if_required)
+{
+	for (int is_flushed = 0; is_flushed < 2; is_flushed++) {
+		int64_t first, rotten;
+		char path[128];
+		struct story s;
+
+		begin(&s, 1);
+		first = plog_segment_base(s.kit.l, plog_end(s.kit.l));
+		while (plog_segments(s.kit.l) < 6)
+			EXPECT_OK(kit_append(&s.kit, 3));
+		if (is_flushed) {
+			kit_flush(&s.kit);
+			s.n_uncommitted = plog_end(s.kit.l) - first;
+		}
+		EXPECT_EQ(check_batches(&s, &rotten), first);
+		s.required_to = plog_end(s.kit.l);
+		EXPECT_EQ(check_batches(&s, &rotten), plog_end(s.kit.l));
+		EXPECT_EQ(rotten, -1);
+		path_of(path, sizeof(path), first, ".log");
+		flip(&s, path, 62, 1);
+		check_batches(&s, &rotten);
+		EXPECT_EQ(rotten, first);
+		end(&s);
+	}
 }
 
 static void flip_and_mend(struct story *s, const char *path, int64_t at, int bit)
