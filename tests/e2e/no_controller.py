@@ -9,6 +9,7 @@ import itertools
 import json
 import os
 import pathlib
+import signal
 import subprocess
 import sys
 import threading
@@ -18,7 +19,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from disks import tampered
 from lib.cluster import PATIENCE, WEIR, Cluster, expect, expect_eq, main, require_tools, test, wait_for
 from lib.ports import free_base_port
-from lib.proxied import Proxy
+from lib.proxied import ProxiedCluster, Proxy
 from lib.tier import Tiered, write_records
 from lib.web import CONTROLLER_CONF, get
 
@@ -39,9 +40,9 @@ def run_all(c, lines):
 
 
 @contextlib.contextmanager
-def start(c, *words, address=None):
+def start(c, *words, address=None, name="output"):
     """Yields the process and the file that has its stdout and stderr."""
-    path = pathlib.Path(c.dir, "output")
+    path = pathlib.Path(c.dir, name)
     with path.open("w") as output, subprocess.Popen([WEIR, *words, "-b", address or c.nodes[1]["address"]], stdout=output, stderr=output) as process:
         try:
             yield process, path
@@ -218,6 +219,61 @@ def the_last_voter_shows_its_metadata_right_after_a_snapshot():
         expect(status == 200 and "known" in body, f"HTTP {status}: {body}")
         c.weir("local", "restart", "101", check=False)
         c.restart(102)
+
+
+FOLLOWERS = ("events --follow", "metadata log dump --follow", "isr watch")
+
+
+@contextlib.contextmanager
+def follow_log(c, lines, *more, address=None):
+    """Yields the processes and their outputs by command, once all have printed a change of topic t."""
+    c.create("t", [[1, 2]])
+    with contextlib.ExitStack() as stack:
+        followers = {line: stack.enter_context(start(c, *line.split(), *more, address=address, name=line.split()[0] + ".out"))
+                     for line in lines}
+        wait_for_change(c, followers, "t")
+        yield followers
+
+
+def wait_for_change(c, followers, topic):
+    def is_printed():
+        c.weir("leaders", "elect", f"{topic}-0", "--to", str(3 - c.partition(topic)["leader"]))
+        for line, (process, output) in followers.items():
+            expect(process.poll() is None, f"`{line}` has ended: {output.read_text()[-500:]}")
+        return all(f"{topic}-0" in output.read_text() for _, output in followers.values())
+    wait_for(is_printed, 30, f"a change of {topic}")
+
+
+@test
+def commands_that_follow_the_metadata_log_wait_for_a_controller_until_their_timeout():
+    with ProxiedCluster(2) as c, \
+         follow_log(c, FOLLOWERS, "--timeout", "600", "--command-config", c.client_file, address=c.proxies[1].address) as followers, \
+         start(c, "events", "--follow", "--timeout", f"{5 * PATIENCE:.0f}") as (impatient, output):
+        wait_for(output.read_text, 30, "the past events")
+        stop_controller(c)
+        expect_eq(impatient.wait(60 * PATIENCE), UNREACHABLE, "the exit code after the timeout")
+        c.restart(101)
+        c.create("later", [[1, 2]])
+        wait_for_change(c, followers, "later")
+
+
+@test
+def commands_that_follow_the_metadata_log_name_the_records_that_they_missed():
+    with Cluster(2, controller_conf={"metadata.log.max.record.bytes.between.snapshots": 20000}) as c, \
+         follow_log(c, FOLLOWERS[:2], "--timeout", "600") as followers:
+        for process, _ in followers.values():
+            process.send_signal(signal.SIGSTOP)
+        numbers, end = itertools.count(), c.json("quorum", "status")["high_watermark"]
+
+        def has_deleted_unread_records():
+            c.weir("topics", "create", f"filler-{next(numbers)}", "-p", "20", "-r", "1")
+            return all(entry["offset"] > end + 1 for entry in c.json("metadata", "log", "dump")["items"])
+        wait_for(has_deleted_unread_records, 60, "a snapshot")
+        for line, (process, output) in followers.items():
+            process.send_signal(signal.SIGCONT)
+            wait_for(lambda output=output: "deleted before they were read" in output.read_text(), 30, f"the warning of `{line}`")
+        c.create("later", [[1, 2]])
+        wait_for_change(c, followers, "later")
 
 
 @test

@@ -259,10 +259,12 @@ static const char *describe_standby(struct cli *cli, const Weir__Status *s)
 }
 
 /* A broker reconnects up to a second after a controller has started, so a request waits briefly
- * unless the broker's metadata will do.  Only a change waits for a longer --timeout. */
+ * unless the broker's metadata will do.  Only a change or a follower waits for --timeout. */
 static int64_t choose_controller_wait_ms(const struct cli *cli, enum metadata_need need,
 					 const Weir__Request *request)
 {
+	if (need == METADATA_FOLLOWED)
+		return cli->timeout_ms;
 	if (!is_look(request) || need == METADATA_FOR_CHANGE)
 		return cli_flag(cli, "timeout") ? cli->timeout_ms : PROBE_MS;
 	if (cli->is_orphan_told && need == METADATA_BASIC)

@@ -20,6 +20,7 @@ must_check int link_call(struct cli *, const Weir__Request *, const char *what, 
 enum metadata_need {
 	METADATA_BASIC,
 	METADATA_COMPLETE,   /* waits briefly for any controller */
+	METADATA_FOLLOWED,   /* waits for any controller until --timeout, if a broker responds */
 	METADATA_FOR_CHANGE, /* waits for the active one, as long as the change itself would */
 };
 /* link_call for a read of the metadata that may need more than METADATA_BASIC. */

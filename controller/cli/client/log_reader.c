@@ -2,9 +2,13 @@
 #include "controller/cli/client/log_reader.h"
 #include "controller/cli/client/link.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #define PAGE 1000
 
-int log_reader_page(struct cli *cli, int64_t from, int64_t count, Weir__LogEntries **out)
+static int read_page(struct cli *cli, enum metadata_need need, int64_t from, int64_t count,
+		     Weir__LogEntries **out)
 {
 	Weir__ReadLog read = WEIR__READ_LOG__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
@@ -16,12 +20,33 @@ int log_reader_page(struct cli *cli, int64_t from, int64_t count, Weir__LogEntri
 	read.count = (int32_t)i64_max(0, i64_min(count, PAGE));
 	request.body_case = WEIR__REQUEST__BODY_READ_LOG;
 	request.read_log = &read;
-	if ((code = link_call(cli, &request, "read the metadata log", &response)))
+	if ((code = link_read_metadata(cli, need, &request, "read the metadata log", &response)))
 		return code;
 	if (response->body_case != WEIR__RESPONSE__BODY_LOG)
 		return link_fail_unexpected(cli, "read the metadata log");
 	*out = response->log;
 	return CLI_OK;
+}
+
+int log_reader_page(struct cli *cli, int64_t from, int64_t count, Weir__LogEntries **out)
+{
+	return read_page(cli, METADATA_BASIC, from, count, out);
+}
+
+int log_reader_follow(struct cli *cli, int64_t from, int64_t count, Weir__LogEntries **out)
+{
+	return read_page(cli, METADATA_FOLLOWED, from, count, out);
+}
+
+int64_t log_reader_skip_deleted(const Weir__LogEntries *page, int64_t from)
+{
+	if (from >= page->start)
+		return from;
+	fprintf(stderr,
+		"warning: offsets %" PRId64 " to %" PRId64
+		" of the metadata log were deleted before they were read, and are left out\n",
+		from, page->start - 1);
+	return page->start;
 }
 
 int log_reader_all(struct cli *cli, int64_t to, Weir__LogEntries **out)

@@ -115,8 +115,9 @@ static int follow(struct tail *t)
 	int code;
 
 	for (;; arena_release(&t->cli->mem, mark)) {
-		if ((code = log_reader_page(t->cli, from, FOLLOW_PAGE, &page)))
+		if ((code = log_reader_follow(t->cli, from, FOLLOW_PAGE, &page)))
 			return code;
+		from = log_reader_skip_deleted(page, from);
 		for (size_t i = 0; i < page->n_entries; i++) {
 			if (take(t, page->entries[i], &e))
 				print_one(t->cli, &e);

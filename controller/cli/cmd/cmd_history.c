@@ -264,7 +264,7 @@ static int follow(struct watched *w)
 	int code;
 
 	for (; w->left != 0; arena_release(&w->cli->mem, mark)) {
-		if ((code = log_reader_page(w->cli, w->image->offset, FOLLOW_PAGE, &page)))
+		if ((code = log_reader_follow(w->cli, w->image->offset, FOLLOW_PAGE, &page)))
 			return code;
 		if (page->start > w->image->offset)
 			return cli_fail(w->cli, CLI_FAILED,

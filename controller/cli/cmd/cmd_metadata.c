@@ -45,8 +45,9 @@ static int print_pages(struct dump *d, Weir__LogEntries *page, int64_t from, int
 			cli_sleep_ms(FOLLOW_MS);
 		}
 		arena_release(&d->cli->mem, mark);
-		if ((code = log_reader_page(d->cli, from, to - from, &page)))
+		if ((code = log_reader_follow(d->cli, from, to - from, &page)))
 			return code;
+		from = log_reader_skip_deleted(page, from);
 	}
 }
 
@@ -73,7 +74,7 @@ static int cmd_metadata_log_dump(struct cli *cli)
 			"the log starts at offset %" PRId64
 			": earlier records are in the snapshot (weir metadata snapshot show)\n",
 			page->start);
-	code = print_pages(&d, page, from, to);
+	code = print_pages(&d, page, i64_max(from, page->start), to);
 	return end(&d, code);
 }
 
