@@ -184,7 +184,7 @@ class Runner:
             self.check_effect(*row.effect)
 
     def try_row(self, row):
-        """Returns whether it passed."""
+        """Returns the problem, or None if it passed."""
         if row.before:
             row.before(self.c)
         start, problem = time.monotonic(), None
@@ -198,7 +198,7 @@ class Runner:
                 stdout, stderr = (squeeze(text)[:1500] for text in command.read_output())
                 print(f"  {row.line} ({time.monotonic() - start:.1f} s): {problem or 'ok'}\n"
                       f"    stdout: {stdout}\n    stderr: {stderr}\n", end="", flush=True)
-        return not problem
+        return problem and f"{row.line}: {problem} (stderr: {stderr[-200:]})"
 
     def was_disturbed(self, start):
         return self.monitor.has_stalled_since(start)
@@ -207,10 +207,10 @@ class Runner:
         """A command rightly takes a stalled broker for a silent one.  Only after a measured stall is a row repeated."""
         for _ in range(4):
             start = time.monotonic()
-            has_passed = self.try_row(row)
-            if has_passed or not self.was_disturbed(start):
+            problem = self.try_row(row)
+            if not problem or not self.was_disturbed(start):
                 break
-        return has_passed
+        return problem
 
     def run_rows(self, rows, workers):
         """The next row starts when the last has ended or seems to wait, so that few use the CPU at once."""
@@ -222,7 +222,7 @@ class Runner:
                     started[row] = pool.submit(self.run_row, row)
                     started[row].add_done_callback(lambda _, event=may_start: event.set())
                     may_start.wait((0.1 if row.is_long else 0.5) * PATIENCE)
-        self.failures += [row.line for row, future in started.items() if not future.result()]
+        self.failures += [problem for future in started.values() if (problem := future.result())]
 
     def run_table(self):
         with contextlib.closing(self.monitor):
@@ -258,10 +258,10 @@ class LeaderChangeRunner(Runner):
 
     def try_row(self, row):
         self.is_armed, self.held_seconds = True, 0
-        has_passed = super().try_row(row)
+        problem = super().try_row(row)
         with self.lock:    # waits for a move in progress
             self.is_armed = False
-        return has_passed
+        return problem
 
     def was_disturbed(self, start):
         return self.held_seconds >= LONG_SECONDS / 2 or super().was_disturbed(start)
