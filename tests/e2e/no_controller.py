@@ -258,6 +258,28 @@ def commands_that_follow_the_metadata_log_wait_for_a_controller_until_their_time
 
 
 @test
+def commands_that_follow_the_metadata_log_say_that_they_read_a_standby():
+    with Cluster(2, controllers=3) as c, \
+         follow_log(c, FOLLOWERS, "--timeout", "600", address=f"{c.bootstrap},{c.nodes[103]['address']}") as followers:
+        c.kill(101)
+        c.kill(102)
+        for line, (_, output) in followers.items():
+            wait_for(lambda output=output: "may be out of date" in output.read_text(), 30, f"the note of `{line}`")
+        c.weir("local", "restart", "101", check=False)
+        c.restart(102)
+
+
+@test
+def a_timeout_behind_a_broker_names_the_controller():
+    with Cluster(1) as c, start(c, "events", "--follow", "--timeout", f"{3 * PATIENCE:.0f}") as (process, output):
+        wait_for(output.read_text, 30, "the past events")
+        c.pause(101)
+        code = process.wait(60 * PATIENCE)
+        c.resume(101)
+        expect(code == UNREACHABLE and "controller" in output.read_text().partition("error:")[2], output.read_text())
+
+
+@test
 def commands_that_follow_the_metadata_log_name_the_records_that_they_missed():
     with Cluster(2, controller_conf={"metadata.log.max.record.bytes.between.snapshots": 20000}) as c, \
          follow_log(c, FOLLOWERS[:2], "--timeout", "600") as followers:

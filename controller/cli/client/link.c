@@ -220,8 +220,9 @@ static int call(struct cli *cli, enum metadata_need need, const Weir__Request *r
 			break;
 		wait_for_active(cli, status, what, &was_told);
 	}
-	if (request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT && is_from_standby(status) &&
-	    !cli->is_standby_told) {
+	if ((request->body_case == WEIR__REQUEST__BODY_READ_SNAPSHOT ||
+	     need == METADATA_FOLLOWED) &&
+	    is_from_standby(status) && !cli->is_standby_told) {
 		fprintf(stderr, "note: %s\n", describe_standby(cli, status));
 		cli->is_standby_told = true;
 	}
@@ -277,11 +278,12 @@ static int64_t choose_controller_wait_ms(const struct cli *cli, enum metadata_ne
 static int fail_silent(struct cli *cli, const Weir__Request *request, const char *what, enum err e)
 {
 	const struct addr *to = &cli->link->target.addr;
+	bool is_forwarded = !cli->link->target.is_controller && e == ERR_TIMEOUT;
 
-	return cli_fail(cli, CLI_UNREACHABLE, "%s: %s:%d did not respond: %s%s", what, to->host,
-			to->port, err_text(e),
-			is_look(request) ? ""
-					 : "; the request may have taken effect, or still may");
+	return cli_fail(
+		cli, CLI_UNREACHABLE, "%s: %s:%d did not respond: %s%s%s", what, to->host, to->port,
+		err_text(e), is_forwarded ? "; this broker may be waiting for the controller" : "",
+		is_look(request) ? "" : "; the request may have taken effect, or still may");
 }
 
 /* What the search for it has asked already is not asked again. */
