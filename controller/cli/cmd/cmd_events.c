@@ -229,7 +229,7 @@ const struct cmd events_commands[] = {
 		       "an age (90s, 15m, 2h, 1d) or a time (2026-03-01T12:00:00Z)" },
 		     { "type", 0, "TYPE,...",
 		       "any of leader, isr, replicas, partition, broker, topic, config, quorum, "
-		       "feature, user, acl, quota, mirror, balancer" },
+		       "feature, user, acl, quota, mirror, balancer, host" },
 		     { "last", 'n', "N",
 		       "only the last N events (default: 50; all with --since)" } } },
 	{ 0 },
