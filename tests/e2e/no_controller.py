@@ -237,7 +237,7 @@ def follow_log(c, lines, *more, address=None):
 
 def wait_for_change(c, followers, topic):
     def is_printed():
-        c.weir("leaders", "elect", f"{topic}-0", "--to", str(3 - c.partition(topic)["leader"]))
+        c.weir("leaders", "elect", f"{topic}-0", "--to", str(3 - c.partition(topic)["leader"]), check=False)
         for line, (process, output) in followers.items():
             expect(process.poll() is None, f"`{line}` has ended: {output.read_text()[-500:]}")
         return all(f"{topic}-0" in output.read_text() for _, output in followers.values())
