@@ -158,7 +158,7 @@ def replace_leader_with_tail():
     with Cluster(conf={"replica.stream.enable": "false"}, controller_conf=patient) as c:
         c.create("t", [[1, 2, 3]], min_insync_replicas=1)
         write(c, b"shared")
-        unsafe = producer(c, acks=1)
+        unsafe = producer(c, acks=1, allow_auto_create_topics=False)    # it outlives a deletion of the topic
         send_ok(unsafe, "t", b"connected")
         wait_for(lambda: len(values(c, "t")) == 2, 30, "the commit")
         c.pause(2)
