@@ -53,6 +53,14 @@ def read_all(c, topic, partitions, isolation="read_committed"):
     return got
 
 
+def expect_committed(c, want, what):
+    """A commit returns before its markers are written, so the records of t may show a moment later."""
+    def read_when_complete():
+        got = read_all(c, "t", len(want))
+        return all(len(got[p]) >= len(want[p]) for p in want) and got
+    expect_eq(wait_for(read_when_complete, 30, what), want, what)
+
+
 def lag(c):
     row = c.json("groups", "lag", "g")["items"][0]
     return row["lag"], row["stable_lag"]
@@ -73,7 +81,7 @@ def readers_see_committed_transactions_whole_and_aborted_ones_never():
             else:
                 p.commit_transaction(WAIT)
         want = [str(i) for i in range(40) if i % 3 != 2]
-        expect_eq(read_all(c, "t", 3), {0: want, 1: want, 2: want}, "committed")
+        expect_committed(c, {0: want, 1: want, 2: want}, "committed")
         expect_eq(len(read_all(c, "t", 3, "read_uncommitted")[0]), 40, "all that was written")
 
 
@@ -92,7 +100,7 @@ def an_open_transaction_holds_readers_until_it_is_decided():
         c.weir("groups", "reset-offsets", "g", "t", "--to", "earliest", "--yes")
         wait_for(lambda: lag(c) == (3, 0), 20, "lag, and none of it stable")
         open_one.commit_transaction(WAIT)
-        expect_eq(read_all(c, "t", 1), {0: ["first", "second"]}, "afterwards")
+        expect_committed(c, {0: ["first", "second"]}, "afterwards")
         wait_for(lambda: lag(c) == (4, 4), 20, "lag, all of it stable")
 
 
@@ -129,7 +137,7 @@ def a_successor_takes_over():
         new.begin_transaction()
         new.produce("t", "new")
         new.commit_transaction(WAIT)
-        expect_eq(read_all(c, "t", 1), {0: ["new"]}, "records")
+        expect_committed(c, {0: ["new"]}, "records")
         try:
             old.commit_transaction(WAIT)
         except KafkaException as e:
@@ -275,7 +283,7 @@ def a_coordinator_without_enough_replicas_waits_and_goes_on():
         c.restart(1)
         c.restart(2)
         committing.join(WAIT)
-        expect_eq(read_all(c, "t", 1), {0: ["x"]}, "what was committed")
+        expect_committed(c, {0: ["x"]}, "the committed record")
 
 
 def meta(consumer):
