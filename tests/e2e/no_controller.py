@@ -221,7 +221,7 @@ def the_last_voter_shows_its_metadata_right_after_a_snapshot():
         c.restart(102)
 
 
-FOLLOWERS = ("events --follow", "metadata log dump --follow", "isr watch")
+FOLLOW_COMMANDS = ("events --follow", "metadata log dump --follow", "isr watch")
 
 
 @contextlib.contextmanager
@@ -229,41 +229,41 @@ def follow_log(c, lines, *more, address=None):
     """Yields the processes and their outputs by command, once all have printed a change of topic t."""
     c.create("t", [[1, 2]])
     with contextlib.ExitStack() as stack:
-        followers = {line: stack.enter_context(start(c, *line.split(), *more, address=address, name=line.split()[0] + ".out"))
+        commands = {line: stack.enter_context(start(c, *line.split(), *more, address=address, name=line.split()[0] + ".out"))
                      for line in lines}
-        wait_for_change(c, followers, "t")
-        yield followers
+        wait_for_change(c, commands, "t")
+        yield commands
 
 
-def wait_for_change(c, followers, topic):
+def wait_for_change(c, commands, topic):
     def is_printed():
         c.weir("leaders", "elect", f"{topic}-0", "--to", str(3 - c.partition(topic)["leader"]), check=False)
-        for line, (process, output) in followers.items():
+        for line, (process, output) in commands.items():
             expect(process.poll() is None, f"`{line}` has ended: {output.read_text()[-500:]}")
-        return all(f"{topic}-0" in output.read_text() for _, output in followers.values())
+        return all(f"{topic}-0" in output.read_text() for _, output in commands.values())
     wait_for(is_printed, 30, f"a change of {topic}")
 
 
 @test
 def commands_that_follow_the_metadata_log_wait_for_a_controller_until_their_timeout():
     with ProxiedCluster(2) as c, \
-         follow_log(c, FOLLOWERS, "--timeout", "600", "--command-config", c.client_file, address=c.proxies[1].address) as followers, \
+         follow_log(c, FOLLOW_COMMANDS, "--timeout", "600", "--command-config", c.client_file, address=c.proxies[1].address) as commands, \
          start(c, "events", "--follow", "--timeout", f"{5 * PATIENCE:.0f}") as (impatient, output):
         wait_for(output.read_text, 30, "the past events")
         stop_controller(c)
         expect_eq(impatient.wait(60 * PATIENCE), UNREACHABLE, "the exit code after the timeout")
         c.restart(101)
         c.create("later", [[1, 2]])
-        wait_for_change(c, followers, "later")
+        wait_for_change(c, commands, "later")
 
 
 @test
 def commands_that_follow_the_metadata_log_say_that_they_read_a_standby():
     with Cluster(2, controllers=3) as c, \
-         follow_log(c, FOLLOWERS, "--timeout", "600", address=f"{c.bootstrap},{c.nodes[103]['address']}") as followers:
+         follow_log(c, FOLLOW_COMMANDS, "--timeout", "600", address=f"{c.bootstrap},{c.nodes[103]['address']}") as commands:
         c.kill(101)
         c.kill(102)
-        for line, (_, output) in followers.items():
+        for line, (_, output) in commands.items():
             wait_for(lambda output=output: "may be out of date" in output.read_text(), 30, f"the note of `{line}`")
         c.weir("local", "restart", "101", check=False)
         c.restart(102)
@@ -282,8 +282,8 @@ def a_timeout_behind_a_broker_names_the_controller():
 @test
 def commands_that_follow_the_metadata_log_name_the_records_that_they_missed():
     with Cluster(2, controller_conf={"metadata.log.max.record.bytes.between.snapshots": 20000}) as c, \
-         follow_log(c, FOLLOWERS[:2], "--timeout", "600") as followers:
-        for process, _ in followers.values():
+         follow_log(c, FOLLOW_COMMANDS[:2], "--timeout", "600") as commands:
+        for process, _ in commands.values():
             process.send_signal(signal.SIGSTOP)
         numbers, end = itertools.count(), c.json("quorum", "status")["high_watermark"]
 
@@ -291,11 +291,11 @@ def commands_that_follow_the_metadata_log_name_the_records_that_they_missed():
             c.weir("topics", "create", f"filler-{next(numbers)}", "-p", "20", "-r", "1")
             return all(entry["offset"] > end + 1 for entry in c.json("metadata", "log", "dump")["items"])
         wait_for(has_deleted_unread_records, 60, "a snapshot")
-        for line, (process, output) in followers.items():
+        for line, (process, output) in commands.items():
             process.send_signal(signal.SIGCONT)
             wait_for(lambda output=output: "deleted before they were read" in output.read_text(), 30, f"the warning of `{line}`")
         c.create("later", [[1, 2]])
-        wait_for_change(c, followers, "later")
+        wait_for_change(c, commands, "later")
 
 
 @test

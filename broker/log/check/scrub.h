@@ -23,7 +23,7 @@
 
 struct scrub_order {
 	int64_t from;
-	int64_t bound;    /* the high watermark: others have what lies below */
+	int64_t bound;    /* segments that end above it cannot be repaired yet */
 	int64_t clean_to; /* compacted up to here: what others lack there was superseded */
 	int64_t expired_to; /* below it this log may lack tombstones and markers */
 	struct epoch_entry *epochs; /* heap, moved; of the whole log */

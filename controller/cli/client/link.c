@@ -260,7 +260,7 @@ static const char *describe_standby(struct cli *cli, const Weir__Status *s)
 }
 
 /* A broker reconnects up to a second after a controller has started, so a request waits briefly
- * unless the broker's metadata will do.  Only a change or a follower waits for --timeout. */
+ * unless the broker's metadata will do.  Changes and reads with --follow wait longer. */
 static int64_t choose_controller_wait_ms(const struct cli *cli, enum metadata_need need,
 					 const Weir__Request *request)
 {
