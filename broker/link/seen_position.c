@@ -80,11 +80,35 @@ static void write_state(struct job *job)
 						     &d->writing.file) != ERR_OK;
 }
 
+/* Without a recorded id, the next start would take the directory for a replaced disk, and the
+ * partitions that the broker has led meanwhile would wait for an operator. */
+static bool is_anonymous(const struct seen *s)
+{
+	for (const struct seen_dir *d = s->dirs; d < s->dirs + s->broker->dirs->n; d++)
+		if (!d->is_blank)
+			return false;
+	return true;
+}
+
+static void note_identity(struct seen_dir *d)
+{
+	const struct dir *dir = &d->seen->broker->dirs->v[d->dir];
+	bool was_anonymous = is_anonymous(d->seen);
+
+	d->is_blank = d->has_failed && !dir->is_recorded && !dir->has_replicas;
+	if (!was_anonymous && is_anonymous(d->seen))
+		log_error("dirs",
+			  "no log directory has room for meta.properties: the new broker stays "
+			  "fenced until one has free space",
+			  F_Z("path", dir->path));
+}
+
 static void finish_write(struct job *job)
 {
 	struct seen_dir *d = CONTAINER_OF(job, struct seen_dir, write_job);
 	struct seen *s = d->seen;
 
+	note_identity(d);
 	d->is_writing = false;
 	d->written = d->writing;
 	d->must_retry = d->has_failed;
@@ -178,7 +202,7 @@ bool seen_is_registered(const struct seen *s)
 	for (const struct seen_dir *d = s->dirs; d < s->dirs + s->broker->dirs->n; d++)
 		if (d->written.broker_epoch != s->wanted.broker_epoch && is_awaited(d))
 			return false;
-	return true;
+	return !is_anonymous(s);
 }
 
 bool seen_is_saved(const struct seen *s)

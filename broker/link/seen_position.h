@@ -11,7 +11,8 @@
  * to it.  Beside a recorded id, the next start would take them for outdated copies of replicas in a
  * missing directory, and keep them offline (partition_open.c).
  *
- * A failed write is retried, and is no reason to stop or to fail the directory. */
+ * A failed write is retried, and is no reason to stop or to fail the directory.  Only a broker
+ * that has no replica and no recorded id waits for the retry: it is not registered until then. */
 #pragma once
 #include "broker/log/format/position_file.h"
 #include "broker/shard/base/broker.h"
@@ -27,6 +28,7 @@ struct seen_dir {
 	struct seen_state written;
 	struct timer timer;
 	bool is_writing, is_syncing, is_dirty, must_retry, withholds_id;
+	bool is_blank; /* it has no replicas, and the write of its id has failed */
 	struct file *file;
 	/* Each job owns the fields below it while it runs. */
 	struct job write_job;
@@ -55,7 +57,8 @@ void seen_register(struct seen *, int64_t broker_epoch); /* meta.properties and 
 /* Before seen_save, with metadata that has the registration of this process. */
 void seen_release_ids(struct seen *, const struct image *);
 void seen_save(struct seen *); /* after a change of position or is_exact */
-/* Neither waits for a directory that is offline or stalled, or whose write has failed. */
+/* Neither waits for a directory that is offline or stalled, or (but see above) whose write has
+ * failed. */
 bool seen_is_registered(const struct seen *); /* in every directory */
 bool seen_is_saved(const struct seen *);      /* in one: a start takes the highest position */
 bool seen_is_adopted(const struct seen *);    /* from Kafka, and no metadata has come since */

@@ -290,7 +290,29 @@ static void a_deleted_topic_frees_a_full_copying_disk(struct stage *s)
 	}
 }
 
+static void a_new_broker_stays_fenced_until_it_can_record_its_id(struct stage *s)
+{
+	struct disk *empty = disk_new(s->cluster->world);
+
+	open_with_a_record(s, 0);
+	kill_node(s, Z);
+	wait_isr(s, "XY");
+	disk_restore(stage_machine(s, Z)->disk, empty);
+	disk_free(empty);
+	check_expect_rot(s->cluster, Z);
+	start_node(s, Z);
+	fill(s, "Z", FILL_LAST_BYTE); /* it has its lock file, which needs no block */
+	pass_ms(s, NOTICED_MS);
+	expect(s, image_broker(s->cluster->decided, Z + 1)->is_fenced, "Z to be fenced");
+	acked(s, "M2", ALL);
+	fill(s, "Z", FILL_NONE);
+	wait_whole(s);
+	expect_everywhere(s, "M1 M2");
+}
+
 const struct scene full_disk_scenes[] = {
+	{ "a_new_broker_stays_fenced_until_it_can_record_its_id",
+	  a_new_broker_stays_fenced_until_it_can_record_its_id },
 	{ "a_group_commits_in_the_reserve", a_group_commits_in_the_reserve },
 	{ "transactions_end_in_the_reserve", transactions_end_in_the_reserve },
 	{ "transactions_end_in_the_reserve_of_followers",
