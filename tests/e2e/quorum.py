@@ -252,7 +252,21 @@ def an_open_port_is_no_ready_controller():
         c.kill(victim)
         with socket.create_server(("127.0.0.1", c.nodes[victim]["port"])):
             done = c.weir("local", "restart", str(victim), check=False)
-        expect(done.returncode == 1 and "cannot listen" in done.stderr, done.stdout + done.stderr)
+        expect(done.returncode == 1 and "the address is in use" in done.stderr, done.stdout + done.stderr)
+
+
+@test
+def a_controller_of_another_cluster_is_no_ready_controller():
+    with Cluster(1, controllers=3) as c, tempfile.TemporaryDirectory() as other:
+        def run_other(*args):
+            subprocess.run([c.program, "local", *args, "--dir", other], capture_output=True, check=True, timeout=120)
+        c.weir("local", "down")
+        try:
+            run_other("up", "-n", "1", "--base-port", str(c.nodes[1]["port"]))
+            done = c.weir("local", "restart", "101", check=False)
+        finally:
+            run_other("down")
+        expect(done.returncode == 1 and "the address is in use" in done.stderr, done.stdout + done.stderr)
 
 
 @test

@@ -44,6 +44,7 @@ static int grow(struct local *);
 static int bring_up(struct local *, struct before *, int64_t *controller_ms);
 static void undo(struct local *);
 static void wait_ending(struct local *, int64_t deadline_ms);
+static int start_node(struct local *, struct local_node *);
 static int start_missing(struct local *, bool brokers, struct before *, int *n_started);
 static int check_alive(struct local *, const struct before *);
 static int wait_controller(struct local *, struct before *, int64_t deadline_ms, struct image **);
@@ -87,7 +88,7 @@ int cmd_local_up(struct cli *cli)
 }
 
 /* The other controllers can form a majority while a started one still fails.  An open port proves
- * too little: another process may own it, and the start can fail after the bind. */
+ * too little: the start can fail after the bind. */
 static int wait_started_controllers(struct local *l, const struct before *before,
 				    int64_t deadline_ms)
 {
@@ -249,7 +250,7 @@ static int restart_node(struct local *l, struct local_node *n)
 	int code;
 
 	if ((n->is_broker && (code = remember_brokers(l, n, &before, deadline_ms))) ||
-	    (code = end(l, n, deadline_ms)) || (code = local_start(l, n)))
+	    (code = end(l, n, deadline_ms)) || (code = start_node(l, n)))
 		return code;
 	before.started[n - l->nodes] = true;
 	deadline_ms = cli_now_ms() + cli->timeout_ms; /* the stop may have used up the first */
@@ -426,7 +427,7 @@ static bool is_free_soon(int32_t port, bool is_new)
 	return true;
 }
 
-/* One that somebody else has; 0: none. */
+/* A port of the node that another process has; 0: none. */
 static int32_t taken_port(const struct local_node *n, bool is_new)
 {
 	if (!is_free_soon(n->port, is_new))
@@ -461,23 +462,36 @@ static void choose_base(struct local *l)
 	local_layout(l);
 }
 
+static int check_node_ports(struct local *l, const struct local_node *n, bool is_new)
+{
+	int32_t port = taken_port(n, is_new);
+
+	if (!port)
+		return CLI_OK;
+	return cli_fail(l->cli, CLI_FAILED, "127.0.0.1:%d, for %s %d: the address is in use: %s",
+			port, n->role, n->id,
+			is_new ? "choose --base-port" : "stop the process that listens on it");
+}
+
 static int check_ports(struct local *l, bool is_new)
 {
-	for (int i = 0; i < l->n_nodes; i++) {
-		const struct local_node *n = &l->nodes[i];
-		int32_t port = n->state == LOCAL_DOWN ? taken_port(n, is_new) : 0;
+	int code = CLI_OK;
 
-		if (port)
-			return cli_fail(l->cli, CLI_FAILED,
-					"127.0.0.1:%d, for %s %d: the address is in use: %s", port,
-					n->role, n->id,
-					is_new ? "choose --base-port"
-					       : "stop the process that listens on it");
-	}
-	return CLI_OK;
+	for (int i = 0; !code && i < l->n_nodes; i++)
+		if (l->nodes[i].state == LOCAL_DOWN)
+			code = check_node_ports(l, &l->nodes[i], is_new);
+	return code;
 }
 
 /* ---- starting and waiting ------------------------------------------------------------------- */
+
+/* A node of another cluster on the same port would respond in its place, before it has exited. */
+static int start_node(struct local *l, struct local_node *n)
+{
+	int code = check_node_ports(l, n, false);
+
+	return code ? code : local_start(l, n);
+}
 
 /* Who got a signal to end is no part of what runs, even while its process is still there. */
 static void wait_ending(struct local *l, int64_t deadline_ms)
@@ -498,8 +512,7 @@ static int start_missing(struct local *l, bool brokers, struct before *before, i
 
 		if (n->is_broker != brokers || n->state != LOCAL_DOWN || before->started[i])
 			continue;
-		(void)taken_port(n, false); /* it says itself who has its port */
-		code = local_start(l, n);
+		code = start_node(l, n);
 		before->started[i] = true;
 		++*n_started;
 	}
