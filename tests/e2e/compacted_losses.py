@@ -236,6 +236,23 @@ def followers_keep_their_log_while_a_slow_repair_of_the_elected_one_begins():
 
 
 @test
+def followers_keep_their_log_while_an_io_error_prevents_the_repair():
+    with Cluster(2) as c:
+        table = elect_damaged_log(c, is_closed=True)
+        obstacles = [path.with_suffix(".log.cleaned") for path in Path(c.log_dir(2, "t")).glob("*.log")]
+        for obstacle in obstacles:
+            obstacle.mkdir()
+        c.restart(1)
+        wait_for(lambda: "an I/O error prevents" in c.weir("cluster", "health", check=False).stdout, 30, "the cause")
+        expect("the followers keep their logs" in c.log_text(2), "the leader does not log why its follower waits")
+        expect_eq((c.partition("t")["isr"], count_refetches(c, 1)), ([2], 0), "the ISR, and the refetches of broker 1")
+        for obstacle in obstacles:
+            obstacle.rmdir()
+        c.restart(2)    # or else the next attempt is ten minutes away
+        expect_repair_from_broker_1(c, table)
+
+
+@test
 def writes_to_the_elected_log_do_not_exempt_its_segment_from_the_check():
     """The segment is then not on the device, and below the minimum ISR it is not committed either."""
     for min_isr in (1, 2):

@@ -302,6 +302,10 @@ bool scrubbing_confirm_log(struct partition *p)
 	if (s->hastened_epoch != p->reconcile.loss_epoch) {
 		s->hastened_epoch = p->reconcile.loss_epoch;
 		s->haste = SCRUB_HASTE_DUE;
+		log_info("scrub",
+			 "checking the log after an unclean election: until it is intact, the "
+			 "followers keep their logs and stay out of the ISR",
+			 F_Z("partition", p->dir_name), F_I64("bytes", plog_bytes(p->log)));
 	}
 	if (s->haste != SCRUB_CALM && !p->move) {
 		if (!is_busy && !has_damage)
@@ -378,8 +382,9 @@ static void describe_place(const struct partition *p, const struct scrub_place *
 		advice = is_on(p->shard) ? "it is checking them"
 					 : "set log.scrub.bytes.per.second above 0 to check them";
 	} else if (plog_has_holes(p->log) && is_alone_after_loss(p)) {
-		advice = "start the stopped brokers. If that does not help, stop this broker and "
-			 "elect another replica with weir leaders elect --unclean";
+		advice = "start the stopped brokers. If that does not help, they may have "
+			 "compacted these offsets: stop this broker and elect another replica with "
+			 "weir leaders elect --unclean";
 	} else if (plog_has_holes(p->log)) {
 		advice = "start the stopped brokers, and run weir topics compact. If that fails "
 			 "and others are in sync, stop this broker and move the partition's "
