@@ -137,12 +137,13 @@ static void check_replica(struct cluster *c, int broker, struct sim_topic *t, in
 		check_rewriting(&s);
 }
 
-/* As is_fetched_anew, but the disk failed when the old segments had just been removed. */
+/* As is_fetched_anew, but the replica went offline while a job removed its old segments. */
 static bool has_failed_to_begin_anew(const struct partition *p)
 {
 	const struct replica *r = &p->replica;
+	const struct plog *log = cluster_get_log(p);
 
-	return p->conf.is_compacted && p->log && plog_failed(p->log) && plog_bytes(p->log) == 0 &&
+	return p->conf.is_compacted && log && plog_bytes(log) == 0 &&
 	       !(r->isr & replica_mask_of(r, &r->self, 1));
 }
 
@@ -172,7 +173,7 @@ static void check_absence(struct spot *s)
 		s->truth->lag_epoch = v->leader_epoch;
 	}
 	if (s->p && s->p->state != PARTITION_OPENING) {
-		if (!v->is_harmed && has_failed_to_begin_anew(s->p))
+		if (has_failed_to_begin_anew(s->p))
 			v->high_watermark = 0;
 		v->is_harmed = true;
 		return;
@@ -235,13 +236,14 @@ static void remember(struct spot *s)
 /* ---- one replica by itself ------------------------------------------------------------------ */
 
 /* Outside the ISR, a replica begins again if it may have missed tombstones, or if retention has
- * emptied it ahead of the leader and its start is in doubt. */
+ * run ahead of the leader's and its start is in doubt: it then begins earlier than before. */
 static bool is_fetched_anew(const struct spot *s, int64_t start, int64_t end)
 {
 	const struct replica *r = &s->p->replica;
 	bool was_empty = s->view->log_start == s->view->log_end;
+	bool regains_start = s->p->reconcile.has_lost_start && start < s->view->log_start;
 
-	return (s->p->conf.is_compacted || was_empty) && start == end &&
+	return (s->p->conf.is_compacted || was_empty || regains_start) && start == end &&
 	       !(r->isr & replica_mask_of(r, &r->self, 1));
 }
 

@@ -163,6 +163,12 @@ bool full_disks_need_copying(const struct schedule *faults)
 	return false;
 }
 
+/* old.c writes logs without meta.properties, which a real cluster of that age would have. */
+static bool awaits_identity(const struct swarm *s, const struct sim_node *n)
+{
+	return s->past.record > 0 && !disk_has(n->machine->disk, "/data/meta.properties");
+}
+
 bool full_disks_strike(struct strike *k)
 {
 	static const char *const says[FILLS] = {
@@ -179,7 +185,7 @@ bool full_disks_strike(struct strike *k)
 	for (int i = 0; i < c->n_brokers; i++) {
 		enum disk_fill fill = get_fill(k->fault);
 
-		if (!(k->fault->n / 4 >> i & 1))
+		if (!(k->fault->n / 4 >> i & 1) || awaits_identity(k->nemesis->swarm, c->broker[i]))
 			continue;
 		/* As for failing disks: see break_it in nemesis.c. */
 		if (fill >= FILL_COPYING && k->nemesis->swarm->min_isr > 1 &&
