@@ -57,8 +57,8 @@ void seen_register(struct seen *, int64_t broker_epoch); /* meta.properties and 
 /* Before seen_save, with metadata that has the registration of this process. */
 void seen_release_ids(struct seen *, const struct image *);
 void seen_save(struct seen *); /* after a change of position or is_exact */
-/* Neither waits for a directory that is offline or stalled, or (but see above) whose write has
- * failed. */
+/* Neither waits for a directory that is offline or stalled, or whose write has failed, unless all
+ * directories are blank. */
 bool seen_is_registered(const struct seen *); /* in every directory */
 bool seen_is_saved(const struct seen *);      /* in one: a start takes the highest position */
 bool seen_is_adopted(const struct seen *);    /* from Kafka, and no metadata has come since */
