@@ -9,6 +9,7 @@
 #include "controller/cli/local/local_files.h"
 #include "controller/cli/local/local_secure.h"
 #include "controller/cli/local/local_view.h"
+#include "controller/cli/base/files.h"
 #include "controller/cli/base/out.h"
 #include "controller/cli/client/profile.h"
 #include "controller/cli/client/profile_store.h"
@@ -485,10 +486,24 @@ static int check_ports(struct local *l, bool is_new)
 
 /* ---- starting and waiting ------------------------------------------------------------------- */
 
+/* The user may have moved the node in its file, and given its port to a proxy. */
+static bool keeps_port(struct local *l, const struct local_node *n)
+{
+	struct str port = arena_printf(&l->cli->mem, ":%d", n->port), text, listeners, listener;
+
+	if (file_read_text(l->cli, n->config, &text))
+		return false;
+	listeners = properties_get(l->cli, text, "listeners");
+	while (str_cut(&listeners, ',', &listener))
+		if (str_has_suffix(str_trim(listener), port))
+			return true;
+	return false;
+}
+
 /* A node of another cluster on the same port would respond in its place, before it has exited. */
 static int start_node(struct local *l, struct local_node *n)
 {
-	int code = check_node_ports(l, n, false);
+	int code = keeps_port(l, n) ? check_node_ports(l, n, false) : CLI_OK;
 
 	return code ? code : local_start(l, n);
 }
