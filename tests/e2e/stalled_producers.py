@@ -64,6 +64,26 @@ def add_offsets(c, software):
     return line
 
 
+def repeat_add_offsets_after(c, move):
+    """As a producer does whose first attempt has lost its connection.  Returns the second connection."""
+    name = find_key(c, TRANSACTION, 1, "retrying")
+
+    def ask(line, api, version, **fields):
+        def attempt():
+            got = line.ask(api, version, transactional_id=name, **fields)
+            return got["error_code"] == 0 and got
+        return wait_for(attempt, 30, f"{api} to succeed")
+    with Line(c.brokers[1]["address"]) as first:
+        got = ask(first, "InitProducerId", 4, transaction_timeout_ms=600000)
+        fields = {"producer_id": got["producer_id"], "producer_epoch": got["producer_epoch"], "group_id": "g"}
+        move()
+        ask(first, "AddOffsetsToTxn", 0, **fields)
+    second = Line(c.brokers[1]["address"])
+    second.ask("ApiVersions", 3, client_software_name="rdkafka", client_software_version="1")
+    ask(second, "AddOffsetsToTxn", 0, **fields)
+    return second
+
+
 def stop_broker(c, broker, how):
     pid = c.nodes[broker]["pid"]
     os.kill(pid, how)
@@ -89,6 +109,18 @@ def a_producer_finds_the_new_group_coordinator():
                 c.restart(broker)
                 wait_for(lambda: all(len(p["isr"]) == 3 for topic in ("__consumer_offsets", "__transaction_state")
                                      for p in c.json("partitions", "list", topic)["items"]), 60, "full ISRs")
+
+
+@test
+def a_retry_does_not_hide_that_the_group_coordinator_has_moved():
+    with Cluster() as c:
+        group = find_key(c, GROUP, 2, "g")
+
+        def move():
+            stop_broker(c, 2, signal.SIGTERM)
+            wait_for(lambda: call(c, "FindCoordinator", 2, key=group, key_type=GROUP)["node_id"] in (1, 3), 30, "the move")
+        with repeat_add_offsets_after(c, move) as silent:
+            expect_eq(silent.socket.recv(1), b"", "the end of librdkafka's connection")
 
 
 if __name__ == "__main__":

@@ -35,8 +35,7 @@ void stalled_producers_watch(struct req *q, uint32_t epochs)
 
 	if (!c || !c->stall.is_librdkafka)
 		return;
-	if (!c->stall.is_watched) /* one transaction may add the offsets of several groups */
-		c->stall.epochs = epochs;
+	c->stall.epochs = epochs;
 	c->stall.is_watched = true;
 	c->stall.since_ms = env_mono_ms(env);
 	if (c->home->stall_timer.set)

@@ -134,6 +134,18 @@ static void save_starts(struct coord_txn *t, struct txn_answer *d, struct coord_
 	write_next(t, d, a);
 }
 
+/* The new number counts only when the transaction ends, so that a retry gets the old one too. */
+static void track_group_epochs(struct coord_txn *t, struct txn_question *q)
+{
+	if (q->swaps_epochs)
+		t->next_group_epochs = q->group_epochs;
+	if (q->kind == TXN_ASK_END || (q->kind == TXN_ASK_INIT && q->swaps_epochs))
+		t->group_epochs = t->next_group_epochs;
+	if (q->swaps_epochs)
+		q->group_epochs = t->group_epochs;
+	q->swaps_epochs = false;
+}
+
 /* False: this question waits. */
 static bool step(struct coord_txn *t, struct coord_request *a, struct list *answered)
 {
@@ -157,13 +169,7 @@ static bool step(struct coord_txn *t, struct coord_request *a, struct list *answ
 		refuse(t, &d, a);
 		return false;
 	}
-	if (q->swaps_epochs) {
-		uint32_t before = t->group_epochs;
-
-		t->group_epochs = q->group_epochs;
-		q->group_epochs = before;
-		q->swaps_epochs = false;
-	}
+	track_group_epochs(t, q);
 	note_start(t, q);
 	if (d.verdict == TXN_DONE && q->is_from_leader && t->history.is_unsaved) {
 		save_starts(t, &d, a);

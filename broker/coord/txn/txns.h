@@ -31,8 +31,8 @@ struct txn_question { /* `in` of a coord_request, whose `group` is the transacti
 	bool commits;                     /* END */
 	int64_t fresh_id;                 /* END: -1 at first */
 	bool is_in_line; /* another broker's: its questions about other ids wait behind this one */
-	/* With swaps_epochs it is exchanged, on success, for the one that the transactional id
-	 * had: stalled_producers.h. */
+	/* With swaps_epochs it is exchanged, on success, for the one of the producer's previous
+	 * transaction: stalled_producers.h. */
 	uint32_t group_epochs;
 	bool swaps_epochs;
 	/* the answer */

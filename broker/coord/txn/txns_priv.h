@@ -46,7 +46,7 @@ struct coord_txn {
 	struct txn core;
 	struct txn_history history;
 	struct txn_work *work;
-	uint32_t group_epochs; /* see txn_question; not stored */
+	uint32_t group_epochs, next_group_epochs; /* see txn_question; not stored */
 	uint32_t text_n; /* no struct str: there may be millions */
 	char text[];
 };
