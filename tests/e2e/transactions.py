@@ -7,6 +7,7 @@ import subprocess
 import sys
 import threading
 import time
+from concurrent import futures
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -294,6 +295,19 @@ def meta(consumer):
     return consumer.consumer_group_metadata()
 
 
+def send_offsets(p, r):
+    """Enforces a timeout.  librdkafka ignores its own while it waits for a stopped group coordinator: see upgrade.md."""
+    offsets, group, sent = r.position(r.assignment()), r.consumer_group_metadata(), futures.Future()
+
+    def send():
+        try:
+            sent.set_result(p.send_offsets_to_transaction(offsets, group, WAIT))
+        except KafkaException as why:
+            sent.set_exception(why)
+    threading.Thread(target=send, daemon=True).start()
+    sent.result(WAIT / 2)
+
+
 class Mover(threading.Thread):
     """Reads `in`, writes each record to `out` with its offset in one transaction, and begins again when it must."""
 
@@ -306,7 +320,7 @@ class Mover(threading.Thread):
         while not self.stop:
             try:
                 self.work()
-            except KafkaException:
+            except (KafkaException, TimeoutError):
                 self.restarts += 1
 
     def work(self):
@@ -320,7 +334,7 @@ class Mover(threading.Thread):
                 p.begin_transaction()
                 for m in batch:
                     p.produce("out", m.value(), partition=m.partition())
-                p.send_offsets_to_transaction(r.position(r.assignment()), r.consumer_group_metadata(), WAIT)
+                send_offsets(p, r)
                 p.commit_transaction(WAIT)
                 self.moved += len(batch)
         finally:
