@@ -12,7 +12,7 @@
  * missing directory, and keep them offline (partition_open.c).
  *
  * A failed write is retried, and is no reason to stop or to fail the directory.  Only a broker
- * that has no replica and no recorded id waits for the retry: it is not registered until then. */
+ * that has no replica and no recorded id waits for the retry: it stays fenced until then. */
 #pragma once
 #include "broker/log/format/position_file.h"
 #include "broker/shard/base/broker.h"
