@@ -489,11 +489,9 @@ static int check_ports(struct local *l, bool is_new)
 /* The user may have moved the node in its file, and given its port to a proxy. */
 static bool keeps_port(struct local *l, const struct local_node *n)
 {
-	struct str port = arena_printf(&l->cli->mem, ":%d", n->port), text, listeners, listener;
+	struct str port = arena_printf(&l->cli->mem, ":%d", n->port), listener;
+	struct str listeners = local_read_option(l, n->config, "listeners");
 
-	if (file_read_text(l->cli, n->config, &text))
-		return false;
-	listeners = properties_get(l->cli, text, "listeners");
 	while (str_cut(&listeners, ',', &listener))
 		if (str_has_suffix(str_trim(listener), port))
 			return true;

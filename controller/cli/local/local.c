@@ -215,15 +215,21 @@ void local_show_last_words(struct local *l, const struct local_node *n)
 			fprintf(stderr, "  %.*s\n", (int)line.n, line.at);
 }
 
+struct str local_read_option(struct local *l, const char *path, const char *key)
+{
+	struct str text;
+
+	return file_read_text(l->cli, path, &text) ? (struct str){ 0 }
+						   : properties_get(l->cli, text, key);
+}
+
 const char *local_partition_dir(struct local *l, int32_t broker, const char *partition)
 {
 	const char *home = arena_printf(&l->cli->mem, "%s/broker-%d", l->dir, broker).at;
 	const char *conf = arena_printf(&l->cli->mem, "%s/broker.properties", home).at;
 	const char *path = NULL, *first = NULL;
-	struct str text, dirs = { 0 }, dir;
+	struct str dirs = local_read_option(l, conf, "log.dirs"), dir;
 
-	if (!file_read_all(l->cli, conf, &text))
-		dirs = properties_get(l->cli, text, "log.dirs");
 	while (str_cut(&dirs, ',', &dir)) {
 		dir = str_trim(dir);
 		path = arena_printf(&l->cli->mem, "%.*s/%s", (int)dir.n, dir.at, partition).at;

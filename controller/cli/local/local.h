@@ -81,6 +81,8 @@ bool local_wait_end(struct local *, struct local_node *, int64_t deadline_ms);
 void local_tell(struct cli *, const char *done, const struct local_node *, int64_t took_ms);
 bool local_tell_nodes(struct local *); /* all nodes as they are now; true: every one runs */
 void local_show_last_words(struct local *, const struct local_node *);
+/* From a node's properties file.  Null if the file is unreadable or does not mention the key. */
+struct str local_read_option(struct local *, const char *path, const char *key);
 /* The directory of TOPIC-PARTITION in whichever of the broker's log.dirs holds it; in the first of
  * them when none does. */
 const char *local_partition_dir(struct local *, int32_t broker, const char *partition);

@@ -35,20 +35,12 @@ static int32_t read_saved_port(struct local *l, const struct local_node *n, int3
 	return port > 0 && port <= UINT16_MAX ? port : 0;
 }
 
-static struct str read_option(struct local *l, const struct local_node *n, const char *key)
-{
-	struct str text;
-
-	return file_read_text(l->cli, n->config, &text) ? (struct str){ 0 }
-							: properties_get(l->cli, text, key);
-}
-
 /* Null if the file does not mention it; empty if the file disables it. */
 static struct str read_listener(struct local *l, const struct local_node *n)
 {
-	struct str value = read_option(l, n, "http.listener");
+	struct str value = local_read_option(l, n->config, "http.listener");
 
-	return str_null(value) ? read_option(l, n, "admin.listeners") : value;
+	return str_null(value) ? local_read_option(l, n->config, "admin.listeners") : value;
 }
 
 /* ---- reserving a port ------------------------------------------------------------------------ */
@@ -188,7 +180,8 @@ const char *local_console_url(struct local *l, const struct local_node *n)
 	host = address_is_any(at.host) ? "127.0.0.1" : at.host;
 	is_v6 = strchr(host, ':') != NULL;
 	return arena_printf(&l->cli->mem, "%s://%s%s%s:%d/console",
-			    read_option(l, n, "http.tls.listener.name").n ? "https" : "http",
+			    local_read_option(l, n->config, "http.tls.listener.name").n ? "https"
+											: "http",
 			    is_v6 ? "[" : "", host, is_v6 ? "]" : "", at.port)
 		.at;
 }
