@@ -6,12 +6,15 @@ import re
 import subprocess
 import sys
 import tempfile
+import threading
+import time
 from concurrent import futures
 from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer
-from lib.cluster import NEVER_FENCED, WEIR, Cluster, expect, expect_eq, main, test, wait_for
+from lib.cluster import NEVER_FENCED, WEIR, Cluster, expect, expect_eq, free_base_port, main, test, wait_for
+from lib.proxied import Proxy
 
 REQUEST = ("brokers", "logdirs", "--explain")
 
@@ -118,6 +121,47 @@ def a_silent_broker_gets_no_request_after_the_probe():
             list(pool.map(check_requests, ("debug bundle {}", "trash list", "storage usage", "clients list", "brokers logdirs",
                                            "cluster top --interval 0.1s")))
         c.resume(2)
+
+
+def start_proxy(c):
+    return Proxy(free_base_port(), int(c.brokers[1]["address"].split(":")[1]))
+
+
+@test
+def the_search_for_a_node_waits_for_a_given_timeout():
+    with Cluster(1) as c, start_proxy(c) as proxy:
+        connection = threading.local()
+
+        def accept_late(_):
+            time.sleep(0 if hasattr(connection, "is_accepted") else 3)
+            connection.is_accepted = True
+        proxy.before_request = accept_late
+        c.weir("users", "list", "--timeout", "40s", "-b", proxy.address)
+
+        proxy.is_silent = True
+        for flags in ((), ("--timeout", "5s")):
+            done = c.weir("users", "list", *flags, "-b", proxy.address, check=False)
+            expect_eq(done.returncode, 3, "the exit code with a silent broker")
+            expect("wait longer with --timeout" in done.stderr, f"no way out: {done.stderr}")
+        refused = c.weir("users", "list", "--timeout", "1h", "-b", f"127.0.0.1:{free_base_port()}", check=False)
+        expect(refused.returncode == 3 and "--timeout" not in refused.stderr, f"a closed port: {refused.stderr}")
+
+
+@test
+def a_stall_of_the_broker_is_not_blamed_on_the_controller():
+    with Cluster(1) as c, start_proxy(c) as proxy:
+        def run_with_stall():
+            """The stall lasts until the command gives up on its first connection, and opens another."""
+            threads, has_ended = set(), threading.Event()
+
+            def stall(_):
+                threads.add(threading.current_thread())
+                if len(threads) > 1:
+                    has_ended.set()
+                has_ended.wait(60)
+            proxy.before_request = stall
+            return c.weir("users", "list", "-b", proxy.address, check=False).returncode == 0
+        wait_for(run_with_stall, 20, "a command to reach the controller")
 
 
 main()

@@ -654,71 +654,110 @@ static void set_bootstrap(struct cli *cli, const struct target *to, int n,
 	cluster_set_bootstrap(cli, &brokers, first);
 }
 
-/* The first one that does not answer has cost its time; those after it get less. */
-static int search(struct cli *cli, struct cli_link *link, const char *what)
+/* The result of trying each address once. */
+struct round {
+	const struct target *found; /* leads to a controller */
+	const struct target *alive; /* a broker that responds, but reaches no controller */
+	const struct target *kafka;
+	bool met_silence;
+	char tried[1024]; /* the other addresses, each with its problem */
+};
+
+static enum err try_any_role(struct cli *cli, struct cli_link *link, struct target *to,
+			     int64_t patience_ms, struct target *active)
 {
-	int64_t patience_ms = i64_min(cli->timeout_ms, PROBE_MS);
-	const struct target *alive = NULL, *kafka = NULL;
+	struct target as_controller = { to->addr, true };
+	enum err e = try_target(cli, link, *to, patience_ms, active);
+
+	/* A controller closes the connection on a request that is meant for a broker. */
+	if (e != ERR_CLOSED || to->is_controller ||
+	    try_target(cli, link, as_controller, patience_ms, active))
+		return e;
+	*to = as_controller;
+	return ERR_OK;
+}
+
+/* Once a broker has responded without a controller, the remaining addresses get less time. */
+static void try_targets(struct cli *cli, struct cli_link *link, struct target *to, int n,
+			int64_t patience_ms, struct round *r)
+{
 	struct target active;
-	struct target to[TARGETS_MAX];
-	char tried[1024];
-	struct text t;
-	int n;
+	struct text tried;
 
-	if (!link_find_targets(cli, to, &n))
-		return CLI_USAGE;
-	text_init(&t, tried, sizeof(tried));
-	for (int i = 0; i < n; i++) {
-		enum err e = try_target(cli, link, to[i], patience_ms, &active);
+	*r = (struct round){ 0 };
+	text_init(&tried, r->tried, sizeof(r->tried));
+	for (struct target *t = to; t < to + n; t++) {
+		enum err e = try_any_role(cli, link, t, patience_ms, &active);
 
-		/* A controller does not know what a broker is asked, and hangs up. */
-		if (e == ERR_CLOSED && !to[i].is_controller) {
-			struct target same = { to[i].addr, true };
-
-			if (!try_target(cli, link, same, patience_ms, &active)) {
-				to[i] = same;
-				e = ERR_OK;
-			}
+		if (e == ERR_CLOSED && !r->kafka &&
+		    apache_kafka_detect(cli, t->addr, cli_now_ms() + cli->timeout_ms))
+			r->kafka = t;
+		if (e && !r->kafka && !r->alive && !t->is_controller &&
+		    (link->has_heard || !kafka_knock(cli, t->addr, cli_now_ms() + ALIVE_MS))) {
+			r->alive = t;
+			/* The broker may have been stalled itself, and not its controller. */
+			if (e == ERR_TIMEOUT)
+				e = try_target(cli, link, *t, AGAIN_MS, &active);
 		}
 		if (!e) {
-			set_bootstrap(cli, to, n, to[i].is_controller ? alive : &to[i]);
-			go_to_active(cli, link, to[i], active, patience_ms);
-			return CLI_OK;
+			r->found = t;
+			set_bootstrap(cli, to, n, t->is_controller ? r->alive : t);
+			go_to_active(cli, link, *t, active, patience_ms);
+			return;
 		}
-		if (e == ERR_CLOSED && !kafka &&
-		    apache_kafka_detect(cli, to[i].addr, cli_now_ms() + cli->timeout_ms))
-			kafka = &to[i];
-		if (kafka)
+		if (r->kafka)
 			continue;
-		text_printf(&t, "%s%s:%d (%s)", i ? ", " : "", to[i].addr.host, to[i].addr.port,
+		r->met_silence |= e == ERR_TIMEOUT;
+		text_printf(&tried, "%s%s:%d (%s)", t > to ? ", " : "", t->addr.host, t->addr.port,
 			    link->has_heard   ? "the broker cannot reach a controller"
 			    : e == ERR_CLOSED ? closed_text(cli)
 					      : err_text(e));
-		if (!alive && !to[i].is_controller &&
-		    (link->has_heard || !kafka_knock(cli, to[i].addr, cli_now_ms() + ALIVE_MS)))
-			alive = &to[i];
 		/* A busy Kafka may not have closed the connection in time. */
-		if (alive == &to[i] && !link->has_heard &&
-		    apache_kafka_detect(cli, alive->addr, cli_now_ms() + PROBE_MS))
-			kafka = alive;
-		if (alive)
+		if (r->alive == t && !link->has_heard &&
+		    apache_kafka_detect(cli, t->addr, cli_now_ms() + PROBE_MS))
+			r->kafka = t;
+		if (r->alive)
 			patience_ms = i64_min(patience_ms, AGAIN_MS);
 	}
-	set_bootstrap(cli, to, n, kafka ? kafka : alive);
-	if (kafka)
-		return adopt_kafka(cli, link, *kafka);
-	if (alive && adopt_orphan(cli, link, *alive, tried))
-		return CLI_OK;
-	if (link->refusal)
-		return cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what, link->refusal);
-	if (cli_now_ms() < cli->connect_until_ms)
-		return SEARCH_AGAIN;
+	set_bootstrap(cli, to, n, r->kafka ? r->kafka : r->alive);
+}
+
+static int fail_search(struct cli *cli, const struct round *r, const char *what)
+{
 	if (geteuid() != 0 && access("/etc/weir/host.properties", F_OK) == 0)
 		fputs("note: root has the profile for this host's cluster: use sudo\n", stderr);
 	return cli_fail(cli, CLI_UNREACHABLE,
 			"%s: cannot reach the controller through %s. Give the cluster's address "
-			"with %s host:port, or start a cluster: weir local up",
-			what, tried, cli->tool ? "--bootstrap-server" : "-b");
+			"with %s host:port, %sor start a cluster: weir local up",
+			what, r->tried, cli->tool ? "--bootstrap-server" : "-b",
+			r->met_silence ? "wait longer with --timeout, " : "");
+}
+
+/* A silent node may only be busy.  With --timeout, each further round gives it twice the time. */
+static int search(struct cli *cli, struct cli_link *link, const char *what)
+{
+	int64_t deadline_ms = cli_now_ms() + (cli_flag(cli, "timeout") ? cli->timeout_ms : 0);
+	int64_t patience_ms = i64_min(cli->timeout_ms, PROBE_MS);
+	struct target to[TARGETS_MAX];
+	struct round r;
+	int n;
+
+	if (!link_find_targets(cli, to, &n))
+		return CLI_USAGE;
+	do {
+		try_targets(cli, link, to, n, patience_ms, &r);
+		if (r.found)
+			return CLI_OK;
+		if (r.kafka)
+			return adopt_kafka(cli, link, *r.kafka);
+		if (r.alive && adopt_orphan(cli, link, *r.alive, r.tried))
+			return CLI_OK;
+		if (link->refusal)
+			return cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what, link->refusal);
+		patience_ms = i64_min(2 * patience_ms,
+				      (deadline_ms - cli_now_ms()) / i32_max(n, 1) - ALIVE_MS);
+	} while (r.met_silence && patience_ms >= AGAIN_MS);
+	return cli_now_ms() < cli->connect_until_ms ? SEARCH_AGAIN : fail_search(cli, &r, what);
 }
 
 int link_fail_unexpected(struct cli *cli, const char *what)
