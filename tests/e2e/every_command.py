@@ -74,10 +74,10 @@ class Command:
 
 
 class StallMonitor:
-    """Notices when the machine stalls broker 1 or 2, or this process with its proxies."""
+    """Notices when the machine stalls broker 1 or 2, the commands, or this process with its proxies."""
 
     def __init__(self, c):
-        self.stalled_at, self.probed_at, self.is_stopped = 0, time.monotonic(), threading.Event()
+        self.c, self.stalled_at, self.probed_at, self.is_stopped = c, 0, time.monotonic(), threading.Event()
         self.thread = threading.Thread(target=self.probe_brokers, args=[c], daemon=True)
         self.thread.start()
 
@@ -88,6 +88,13 @@ class StallMonitor:
                     line.ask("ApiVersions", 0)
                 self.note_stall()
                 self.probed_at = time.monotonic()
+
+    def probe_command(self):
+        """Bypasses the proxies, so that only the machine can delay it."""
+        start = time.monotonic()
+        self.c.weir("cluster", "id", check=False)
+        if time.monotonic() - start > STALL_SECONDS:
+            self.stalled_at = time.monotonic()
 
     def note_stall(self):
         if self.thread.is_alive() and time.monotonic() - self.probed_at > STALL_SECONDS:
@@ -213,7 +220,10 @@ class Runner:
         return problem
 
     def run_rows(self, rows, workers):
-        """The next row starts when the last has ended or seems to wait, so that few use the CPU at once."""
+        """The next row starts when the last has ended or seems to wait, so that few use the CPU at once.
+
+        On a starved machine every row seems to wait.  A trivial command is slow then too, and holds the next row back.
+        """
         with futures.ThreadPoolExecutor(workers) as pool:
             started = {}
             for row in rows:
@@ -222,6 +232,8 @@ class Runner:
                     started[row] = pool.submit(self.run_row, row)
                     started[row].add_done_callback(lambda _, event=may_start: event.set())
                     may_start.wait((0.1 if row.is_long else 0.5) * PATIENCE)
+                    if workers > 1 and not started[row].done():
+                        self.monitor.probe_command()
         self.failures += [problem for future in started.values() if (problem := future.result())]
 
     def run_table(self):
