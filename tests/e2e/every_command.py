@@ -181,13 +181,12 @@ class Runner:
         code = command.process.returncode
         if row.event and code in (-signal.SIGINT, 128 + signal.SIGINT):
             code = 0
-        if code in range(8) and self.is_excused(command):
-            return
-        expect_eq(code, row.code, "exit code")
-        expect_eq(self.find_missing(row, command), [], "missing output")
-        if row.event:
-            expect("no controller responds" not in command.read_output()[1], "it lost its connection")
-        if row.effect:
+        if code not in range(8) or not self.is_excused(command):
+            expect_eq(code, row.code, "exit code")
+            expect_eq(self.find_missing(row, command), [], "missing output")
+            if row.event:
+                expect("no controller responds" not in command.read_output()[1], "it lost its connection")
+        if row.effect and code == 0:    # no warning excuses a change that reports success
             self.check_effect(*row.effect)
 
     def try_row(self, row):
