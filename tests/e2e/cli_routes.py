@@ -84,6 +84,56 @@ def a_lag_without_some_partitions_is_no_success():
         wait_for(lambda: c.weir("txn", "list", check=False).returncode == 0, 60, "an empty list, as there is no transaction log")
 
 
+def prepare_reset(c):
+    """Group g is at the start of two partitions with one record each.  Returns the broker that is not its coordinator."""
+    c.create("t", [[1], [2]])
+    c.weir("groups", "reset-offsets", "g", "t", "--to", "earliest", "--yes")
+    writer = producer(c)
+    for partition in (0, 1):
+        writer.produce("t", "record", partition=partition)
+    expect_eq(writer.flush(120), 0, "records in flight")
+    return 3 - c.json("groups", "list")["items"][0]["coordinator"]
+
+
+def read_offsets(c):
+    return [row["offset"] for row in c.json("groups", "export", "g")["items"]]
+
+
+@test
+def kafkas_tool_resets_all_partitions_or_none():
+    with Cluster(brokers=2) as c:
+        def reset(*flags):
+            return subprocess.run(["kafka-consumer-groups", "--bootstrap-server", c.bootstrap, "--reset-offsets", "--group", "g", *flags],
+                                  executable=WEIR, capture_output=True, text=True, timeout=120)
+
+        def check_refusal(cause, *flags):
+            done = reset(*flags)
+            expect(done.returncode == 1 and cause in done.stderr and not done.stdout.strip(), f"the refusal: {done}")
+            expect_eq(read_offsets(c), [0, 0], f"the offsets after {flags}")
+        other = prepare_reset(c)
+        c.create("unread", [[1]])
+        check_refusal("unread-0: no offset was set: the group has no offset", "--topic", "t", "--topic", "unread", "--shift-by", "1", "--execute")
+        c.kill(other)
+        for flags in (("--to-latest", "--execute"), ("--by-duration", "PT0S", "--execute"), ("--to-latest", "--dry-run", "--export")):
+            check_refusal(f"t-{other - 1}: no offset was set: no leader", "--all-topics", *flags)
+        expect_eq(reset("--topic", f"t:{2 - other}", "--to-latest", "--execute").returncode, 0, "the exit code without that partition")
+        expect_eq(sorted(read_offsets(c)), [0, 1], "the offsets")
+
+
+@test
+def a_reset_waits_for_a_stalled_leader():
+    with Cluster(2, controller_conf=NEVER_FENCED) as c:
+        other = prepare_reset(c)
+        c.pause(other)
+        resume = threading.Timer(6, c.resume, [other])    # a display gives up after 2 s
+        resume.start()
+        try:
+            c.weir("groups", "reset-offsets", "g", "t", "--to", "latest", "--yes", "-b", c.brokers[3 - other]["address"])
+        finally:
+            resume.join()
+        expect_eq(read_offsets(c), [1, 1], "the offsets")
+
+
 @test
 def a_listing_succeeds_only_with_all_coordinators():
     conf = {"offsets.topic.num.partitions": 2, "offsets.topic.replication.factor": 2, "transaction.state.log.num.partitions": 2,

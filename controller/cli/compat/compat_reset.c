@@ -174,20 +174,32 @@ static int begin_plan(struct cli *cli, const struct view *v, const struct offset
 	return CLI_OK;
 }
 
+/* NULL: the step has no problem. */
+static const char *describe_problem(const struct offset_step *s)
+{
+	if (s->code)
+		return kerr_name(s->code);
+	if (s->to >= 0)
+		return NULL;
+	return s->at.start < 0 || s->at.end < 0
+		       ? "no leader returned the partition's offsets; see: weir cluster health"
+		       : "the group has no offset to shift; leave this partition out of --topic";
+}
+
 /* Kafka's table has no column for errors. */
-static int check_steps(struct cli *cli, const struct resets *r)
+static int check_steps(struct cli *cli, const struct resets *r, const char *outcome)
 {
 	int code = CLI_OK;
 
 	for (int i = 0; i < r->n; i++)
 		for (int k = 0; k < r->plans[i].n; k++) {
 			const struct offset_step *s = &r->plans[i].v[k];
+			const char *problem = describe_problem(s);
 
-			if (s->code)
-				code = cli_fail(cli, CLI_FAILED,
-						"group %s, %s-%d: the offset was not set: %s",
+			if (problem)
+				code = cli_fail(cli, CLI_FAILED, "group %s, %s-%d: %s: %s",
 						r->groups[i].id, cli_z(cli, s->at.topic->name),
-						s->at.number, kerr_name(s->code));
+						s->at.number, outcome, problem);
 		}
 	return code;
 }
@@ -196,11 +208,14 @@ static int finish_plans(struct cli *cli, const struct view *v, const struct offs
 			const struct resets *r)
 {
 	offset_plan_resolve(cli, v, aim, r->groups, r->plans, r->n);
+	/* A partial --shift-by could not be repeated. */
+	if (check_steps(cli, r, "no offset was set"))
+		return CLI_FAILED;
 	for (int i = 0; i < r->n; i++)
 		warn_of_ends(aim, &r->plans[i]);
 	if (cli_switch(cli, "execute") && offset_plan_commit(cli, r->groups, r->plans, r->n))
 		return CLI_FAILED;
-	return check_steps(cli, r);
+	return check_steps(cli, r, "the offset was not set");
 }
 
 /* The groups before one that fails are still reset. */

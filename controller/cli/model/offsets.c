@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #define EPOCH_VERSION 4
-#define ANSWER_MS 2000 /* a paused broker must not hold up the picture of the others */
 
 /* Adds one task per partition, or with UP_TO_LOG_END one per replica. */
 static void add_tasks(struct cli *cli, const struct view *v, const struct offsets *o,
@@ -34,7 +33,8 @@ const struct partition_task *offsets_query(struct cli *cli, const struct view *v
 	struct partition_tasks tasks = { 0 };
 
 	add_tasks(cli, v, o, time_ms, limit, &tasks);
-	dispatch_list_offsets(cli, &tasks, limit, time_ms < 0 ? ANSWER_MS : CLUSTER_REQUEST_MS);
+	dispatch_list_offsets(cli, &tasks, limit,
+			      time_ms < 0 ? OFFSETS_DISPLAY_MS : CLUSTER_REQUEST_MS);
 	return tasks.v;
 }
 
@@ -58,7 +58,8 @@ int offsets_select(struct cli *cli, const struct view *v, const char *text, stru
 	return CLI_OK;
 }
 
-void offsets_fill(struct cli *cli, const struct view *v, struct offsets *o)
+static void fill_offsets(struct cli *cli, const struct view *v, struct offsets *o, bool with_ends,
+			 int64_t timeout_ms)
 {
 	static const enum read_limit of_starts = UP_TO_HIGH_WATERMARK, of_ends = UP_TO_LOG_END;
 	struct arena_mark mark = arena_mark(&cli->mem);
@@ -67,20 +68,27 @@ void offsets_fill(struct cli *cli, const struct view *v, struct offsets *o)
 
 	add_tasks(cli, v, o, LIST_LATEST, UP_TO_HIGH_WATERMARK, &tasks);
 	add_tasks(cli, v, o, LIST_EARLIEST, of_starts, &tasks);
-	add_tasks(cli, v, o, LIST_LATEST, of_ends, &tasks);
+	if (with_ends)
+		add_tasks(cli, v, o, LIST_LATEST, of_ends, &tasks);
 	for (int i = o->n; i < tasks.n; i++) /* a request may name a partition only once */
 		tasks.v[i].arg = i < end ? &of_starts : &of_ends;
-	dispatch_list_offsets(cli, &tasks, UP_TO_HIGH_WATERMARK, ANSWER_MS);
+	dispatch_list_offsets(cli, &tasks, UP_TO_HIGH_WATERMARK, timeout_ms);
 	for (int i = 0; i < o->n; i++) {
 		struct partition_offsets *p = &o->v[i];
+		int32_t n_ends = with_ends ? image_partition(p->topic, p->number)->replicas.n : 0;
 
 		memset(&p->at, 0xff, sizeof(p->at)); /* every offset -1 */
 		p->at.hw = dispatch_get_offset(&tasks.v[i]);
 		p->at.start = dispatch_get_offset(&tasks.v[o->n + i]);
-		for (int32_t k = 0; k < image_partition(p->topic, p->number)->replicas.n; k++)
+		for (int32_t k = 0; k < n_ends; k++)
 			p->at.end[k] = dispatch_get_offset(&tasks.v[end++]);
 	}
 	arena_release(&cli->mem, mark);
+}
+
+void offsets_fill(struct cli *cli, const struct view *v, struct offsets *o)
+{
+	fill_offsets(cli, v, o, true, OFFSETS_DISPLAY_MS);
 }
 
 void offsets_load(struct cli *cli, const struct view *v, const char *const *names, int n_names,
@@ -115,8 +123,8 @@ static int compare_topics(const void *a, const void *b)
 	return str_cmp((*x)->name, (*y)->name);
 }
 
-void offsets_load_selection(struct cli *cli, const struct view *v, struct topic_selection *s,
-			    struct offsets *out)
+void offsets_load_bounds(struct cli *cli, const struct view *v, struct topic_selection *s,
+			 int64_t timeout_ms, struct offsets *out)
 {
 	*out = (struct offsets){ 0 };
 	if (s->n == 0)
@@ -131,7 +139,7 @@ void offsets_load_selection(struct cli *cli, const struct view *v, struct topic_
 				(struct partition_offsets){ .topic = s->v[i], .number = number };
 		}
 	}
-	offsets_fill(cli, v, out);
+	fill_offsets(cli, v, out, false, timeout_ms);
 }
 
 /* The first partition of the topic, by bisection; NULL: none of it is here. */
@@ -175,7 +183,7 @@ enum err offsets_query_epoch_end(struct cli *cli, const struct epoch_query *q,
 	enum err e = cluster_request(
 		cli, q->broker,
 		requests_make_call(API_OFFSET_FOR_LEADER_EPOCH, EPOCH_VERSION, &in, &out),
-		ANSWER_MS);
+		OFFSETS_DISPLAY_MS);
 
 	*end = (struct epoch_entry){ EPOCH_NONE, OFFSET_NONE };
 	if (!e && out.n_topics == 1 && out.topics->n_partitions == 1 &&

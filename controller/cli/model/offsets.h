@@ -7,6 +7,8 @@
 #include "controller/cli/client/view.h"
 #include "controller/cli/client/dispatch.h"
 
+#define OFFSETS_DISPLAY_MS 2000 /* a paused broker must not hold up the display of the others */
+
 struct replica_offsets {
 	int64_t hw, start;               /* as the leader says */
 	int64_t end[IMAGE_REPLICAS_MAX]; /* by place in image_partition.replicas */
@@ -29,9 +31,9 @@ struct topic_selection {
 	int n;
 };
 void offsets_add_topic(struct cli *, struct topic_selection *, const struct image_topic *);
-/* As offsets_load, but an empty selection loads nothing. */
-void offsets_load_selection(struct cli *, const struct view *, struct topic_selection *,
-			    struct offsets *);
+/* Loads only `hw` and `start`, so no follower is asked.  An empty selection loads nothing. */
+void offsets_load_bounds(struct cli *, const struct view *, struct topic_selection *,
+			 int64_t timeout_ms, struct offsets *);
 const struct replica_offsets *offsets_find_partition(const struct offsets *,
 						     const struct image_topic *, int32_t number);
 

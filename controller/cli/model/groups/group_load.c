@@ -314,7 +314,7 @@ static void load_missing_ends(struct cli *cli, const struct view *v, struct grou
 		for (int i = 0; i < all.v[k]->n; i++)
 			if (lacks_end(all.v[k], i))
 				offsets_add_topic(cli, &topics, all.v[k]->v[i].topic);
-	offsets_load_selection(cli, v, &topics, &at);
+	offsets_load_bounds(cli, v, &topics, OFFSETS_DISPLAY_MS, &at);
 	for (int k = 0; k < all.n; k++)
 		for (int i = 0; i < all.v[k]->n; i++) {
 			struct group_partition *p = &all.v[k]->v[i];

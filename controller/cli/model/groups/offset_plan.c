@@ -72,7 +72,7 @@ static void load_bounds(struct cli *cli, const struct view *v, struct offset_pla
 	for (int k = 0; k < n; k++)
 		for (int i = 0; i < plans[k].n; i++)
 			offsets_add_topic(cli, &topics, plans[k].v[i].at.topic);
-	offsets_load_selection(cli, v, &topics, &at);
+	offsets_load_bounds(cli, v, &topics, GROUP_ASK_MS, &at);
 	for (int k = 0; k < n; k++)
 		for (int i = 0; i < plans[k].n; i++) {
 			struct group_partition *p = &plans[k].v[i].at;
