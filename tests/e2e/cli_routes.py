@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """cli_routes.py - how `weir` reaches brokers that have two listeners, and copes with brokers that are down."""
 import contextlib
+import itertools
 import os
 import re
 import subprocess
@@ -212,6 +213,23 @@ def a_stall_of_the_broker_is_not_blamed_on_the_controller():
             proxy.before_request = stall
             return c.weir("users", "list", "-b", proxy.address, check=False).returncode == 0
         wait_for(run_with_stall, 20, "a command to reach the controller")
+
+
+@test
+def a_command_waits_as_long_as_it_has_announced():
+    with Cluster(1) as c, start_proxy(c) as proxy:
+        requests, restart = itertools.count(), threading.Timer(5, c.restart, [101])
+
+        def lose_controller(api):
+            """The first request has found the controller.  Without it, the command would give up after 2 s."""
+            if api == "WeirControl" and next(requests) == 1:
+                c.kill(101)
+                wait_for(lambda: c.weir("users", "list", "--timeout", "0.1s", check=False).returncode, 30, "the broker to notice")
+                restart.start()
+        proxy.before_request = lose_controller
+        done = c.weir("quorum", "describe", "-b", proxy.address, check=False)
+        restart.join()
+        expect("waiting (--timeout, now 30s)" in done.stderr and done.returncode == 0, f"the command: {done}")
 
 
 main()

@@ -189,9 +189,13 @@ static int call(struct cli *cli, enum metadata_need need, const Weir__Request *r
 			continue;
 		}
 		if (cli->link->is_orphan) {
-			if (cli->link->is_kafka ||
-			    cli_now_ms() >=
-				    began_ms + choose_controller_wait_ms(cli, need, request))
+			/* wait_for_active has announced the whole timeout. */
+			int64_t patience_ms =
+				was_told && !can_broker_serve(need, request)
+					? cli->timeout_ms
+					: choose_controller_wait_ms(cli, need, request);
+
+			if (cli->link->is_kafka || cli_now_ms() >= began_ms + patience_ms)
 				return ask_orphan(cli, need, request, what, out);
 			drop_link(cli); /* a controller may be on its way */
 			continue;
