@@ -208,7 +208,7 @@ static int finish_plans(struct cli *cli, const struct view *v, const struct offs
 			const struct resets *r)
 {
 	offset_plan_resolve(cli, v, aim, r->groups, r->plans, r->n);
-	/* A partial --shift-by could not be repeated. */
+	/* After a partial --shift-by, a second run would shift some partitions twice. */
 	if (check_steps(cli, r, "no offset was set"))
 		return CLI_FAILED;
 	for (int i = 0; i < r->n; i++)
@@ -218,7 +218,7 @@ static int finish_plans(struct cli *cli, const struct view *v, const struct offs
 	return check_steps(cli, r, "the offset was not set");
 }
 
-/* The groups before one that fails are still reset. */
+/* If begin_plan fails for a group, the groups before it are still reset. */
 int compat_groups_reset(struct cli *cli, const struct view *v, const struct compat_ids *ids)
 {
 	struct resets r = { .plans = arena_must(&cli->mem,
