@@ -29,10 +29,10 @@ def writer(c, name, **conf):
     return p
 
 
-def reader(c, group="r", isolation="read_committed"):
+def reader(c, group="r", isolation="read_committed", **conf):
     return Consumer({"bootstrap.servers": c.bootstrap, "group.id": group, "isolation.level": isolation,
                      "auto.offset.reset": "earliest", "enable.auto.commit": False, "enable.partition.eof": True,
-                     "log_level": 0})
+                     "log_level": 0, **conf})
 
 
 def read_all(c, topic, partitions, isolation="read_committed"):
@@ -324,7 +324,8 @@ class Mover(threading.Thread):
                 self.restarts += 1
 
     def work(self):
-        p, r = writer(self.c, self.name_), reader(self.c, "movers")
+        # A kill just before its first JoinGroup makes librdkafka wait for this refresh: see compatibility.md.
+        p, r = writer(self.c, self.name_), reader(self.c, "movers", **{"topic.metadata.refresh.interval.ms": 10000})
         r.subscribe(["in"])
         try:
             while not self.stop:
