@@ -12,6 +12,7 @@ import tempfile
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib import live, shape
 from lib.cluster import WEIR, Cluster, Failed, expect, expect_eq, main, require_tools, test, wait_for
+from lib.msg import call
 
 
 def weir(*args, env=None, stdin=None):
@@ -593,6 +594,13 @@ def the_metadata_log_is_followed():
         finally:
             follow.terminate()
             follow.wait(10)
+
+
+@test
+def all_brokers_know_each_other_when_local_up_returns():
+    with Cluster(5) as c:
+        for broker in c.brokers:
+            expect_eq(len(call(c, "Metadata", 4, broker, topics=[])["brokers"]), 5, f"brokers in the metadata of broker {broker}")
 
 
 @test

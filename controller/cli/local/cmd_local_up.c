@@ -612,6 +612,31 @@ static int missing(struct local *l, const struct image *image, const struct befo
 	return n;
 }
 
+static bool is_any_started_behind(const struct local *l, const struct before *before,
+				  const Weir__ControllerState *state, int64_t offset)
+{
+	for (size_t k = 0; k < state->n_brokers; k++)
+		for (int i = l->n_controllers; i < l->n_nodes; i++)
+			if (before->started[i] && l->nodes[i].id == state->brokers[k]->id &&
+			    state->brokers[k]->metadata_offset < offset)
+				return true;
+	return false;
+}
+
+/* A broker learns of an unfencing a little after the controller.  Until then its Metadata omits
+ * that broker, and librdkafka fails the requests that it has sent there. */
+static void wait_for_metadata(struct local *l, const struct before *before, int64_t deadline_ms)
+{
+	const Weir__ControllerState *state = local_describe_controller(l, deadline_ms);
+	int64_t offset = state ? state->committed : 0;
+
+	while (state && is_any_started_behind(l, before, state, offset) &&
+	       cli_now_ms() < deadline_ms) {
+		cli_sleep_ms(LOOK_EVERY_MS);
+		state = local_describe_controller(l, deadline_ms);
+	}
+}
+
 static int wait_brokers(struct local *l, const struct before *before, int64_t deadline_ms)
 {
 	int which = 0, left, code;
@@ -624,8 +649,10 @@ static int wait_brokers(struct local *l, const struct before *before, int64_t de
 			local_look(l);
 		left = image ? missing(l, image, before, &which) : 1;
 		image_put(image);
-		if (left == 0)
+		if (left == 0) {
+			wait_for_metadata(l, before, i64_min(deadline_ms, cli_now_ms() + ASK_MS));
 			return CLI_OK;
+		}
 		if ((code = check_alive(l, before)))
 			return code;
 		if (cli_now_ms() >= deadline_ms)

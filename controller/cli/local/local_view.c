@@ -54,7 +54,7 @@ struct image *local_image(struct local *l, int64_t deadline_ms)
 	return view_fold(response->snapshot);
 }
 
-struct image *local_read_current_image(struct local *l, int64_t deadline_ms)
+const Weir__ControllerState *local_describe_controller(struct local *l, int64_t deadline_ms)
 {
 	Weir__DescribeController describe = WEIR__DESCRIBE_CONTROLLER__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
@@ -63,10 +63,16 @@ struct image *local_read_current_image(struct local *l, int64_t deadline_ms)
 	request.body_case = WEIR__REQUEST__BODY_DESCRIBE_CONTROLLER;
 	request.describe_controller = &describe;
 	if (!local_ask(l, &request, deadline_ms, &response) ||
-	    response->body_case != WEIR__RESPONSE__BODY_CONTROLLER ||
-	    response->controller->committed < response->controller->log_end)
+	    response->body_case != WEIR__RESPONSE__BODY_CONTROLLER)
 		return NULL;
-	return local_image(l, deadline_ms);
+	return response->controller;
+}
+
+struct image *local_read_current_image(struct local *l, int64_t deadline_ms)
+{
+	const Weir__ControllerState *state = local_describe_controller(l, deadline_ms);
+
+	return state && state->committed >= state->log_end ? local_image(l, deadline_ms) : NULL;
 }
 
 bool local_probe_controller(struct local *l, const struct local_node *n, int64_t deadline_ms)

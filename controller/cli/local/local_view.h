@@ -12,6 +12,8 @@ struct image *local_image(struct local *, int64_t deadline_ms);
 /* The same, but NULL until the controller has committed its whole log: right after its start it
  * serves older metadata. */
 struct image *local_read_current_image(struct local *, int64_t deadline_ms);
+/* NULL: the active controller does not respond. */
+const Weir__ControllerState *local_describe_controller(struct local *, int64_t deadline_ms);
 /* Whether the controller responds in time, even with an error. */
 bool local_probe_controller(struct local *, const struct local_node *, int64_t deadline_ms);
 /* Opens the cluster, looks at its processes and finds the node that the arguments name: an id, or
