@@ -21,10 +21,8 @@
 #include "tests/lib/ports.h"
 #include "tests/lib/test.h"
 
-#define WARM_UP 500
-#define COUNTED 3000
-/* Room for a rare background task; one allocation per request would be thousands. */
-#define ALLOWED 10
+#define CLEAN_REQUESTS 3000
+#define REQUESTS_MAX 30000
 /* Periodic work allocates, and a slow machine would see more of it. */
 #define NO_HEARTBEATS "broker.heartbeat.interval.ms=60000\n"
 #define NO_CHECKPOINTS "replica.high.watermark.checkpoint.interval.ms=3600000\n"
@@ -192,21 +190,25 @@ static struct buf *encode(struct rig *r, int key, int version, const struct sche
 	return b;
 }
 
-/* Allocations of COUNTED requests, after WARM_UP. */
-static int64_t count(struct rig *r, const struct buf *request)
+/* Pools fill during the first requests, and the broker's first maintenance pass allocates about a
+ * second after its start.  So the test waits for a run of requests without any allocation. */
+static void expect_clean_run(struct rig *r, const struct buf *request, const char *name)
 {
-	uint64_t before = 0;
+	uint64_t before = mem_calls(), after;
+	int n_sent = 0, n_clean = 0;
 	struct str reply;
 
-	for (int i = 0; i < WARM_UP + COUNTED; i++) {
-		if (i == WARM_UP)
-			before = mem_calls();
+	for (; n_sent < REQUESTS_MAX && n_clean < CLEAN_REQUESTS; n_sent++) {
 		kclient_fresh(&r->client);
 		if (!EXPECT_OK(kclient_send_raw(&r->client, request->at, request->len)) ||
 		    !EXPECT_OK(kclient_recv_raw(&r->client, &reply)) || !EXPECT(reply.n > 20))
-			return -1;
+			return;
+		after = mem_calls();
+		n_clean = after == before ? n_clean + 1 : 0;
+		before = after;
 	}
-	return (int64_t)(mem_calls() - before);
+	printf("     the last %d of %d %s had no allocation\n", n_clean, n_sent, name);
+	EXPECT_EQ(n_clean, CLEAN_REQUESTS);
 }
 
 static void produce(struct rig *r)
@@ -215,7 +217,6 @@ static void produce(struct rig *r)
 	struct produce_request_topic t;
 	struct produce_request_partition p;
 	struct buf *b;
-	int64_t n;
 
 	make_batch(r);
 	schema_init(&produce_request_schema, &in);
@@ -229,9 +230,7 @@ static void produce(struct rig *r)
 	t.partition_data = &p;
 	p.records = (struct records){ .at = r->batch, .n = (int32_t)r->batch_bytes };
 	b = encode(r, API_PRODUCE, 9, &produce_request_schema, &in);
-	n = count(r, b);
-	EXPECT(n >= 0 && n <= ALLOWED);
-	printf("%d produces: %lld allocations\n", COUNTED, (long long)n);
+	expect_clean_run(r, b, "produces");
 	buf_put(b);
 }
 
@@ -241,7 +240,6 @@ static void fetch(struct rig *r)
 	struct fetch_request_topic t;
 	struct fetch_request_partition p;
 	struct buf *b;
-	int64_t n;
 
 	schema_init(&fetch_request_schema, &in);
 	schema_init(&fetch_request_topic_schema, &t);
@@ -257,9 +255,7 @@ static void fetch(struct rig *r)
 	t.partitions = &p;
 	p.partition_max_bytes = 16384;
 	b = encode(r, API_FETCH, 11, &fetch_request_schema, &in);
-	n = count(r, b);
-	EXPECT(n >= 0 && n <= ALLOWED);
-	printf("%d fetches: %lld allocations\n", COUNTED, (long long)n);
+	expect_clean_run(r, b, "fetches");
 	buf_put(b);
 }
 
