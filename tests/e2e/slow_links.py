@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import os
+import re
 import socket
 import socketserver
 import subprocess
@@ -13,7 +14,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from lib.clients import producer, send_ok
-from lib.cluster import WEIR, Cluster, Skipped, expect, expect_eq, main, require_tools, test, wait_for
+from lib.cluster import NEVER_FENCED, WEIR, Cluster, Skipped, expect, expect_eq, main, require_tools, test, wait_for
 from lib.ports import PORT_STEP, free_base_port, is_free
 from lib.records import consume, produce
 
@@ -66,9 +67,9 @@ class SlowLink(socketserver.ThreadingTCPServer):
 
 
 @contextlib.contextmanager
-def start_behind_link(find_target, option, brokers=1):
+def start_behind_link(find_target, option, brokers=1, **controller_conf):
     """Broker 1's `option` names a link to the address that find_target returns."""
-    with Cluster(brokers) as c, SlowLink(free_base_port(), find_target(c)) as link:
+    with Cluster(brokers, controller_conf=controller_conf) as c, SlowLink(free_base_port(), find_target(c)) as link:
         with open(f"{c.nodes[1]['dir']}/broker.properties", "a") as f:
             f.write(f"{option}{link.address}\n")
         c.restart(1)
@@ -84,8 +85,8 @@ def make_records(n):
     return [b"%07d" % i + b"x" * 992 for i in range(n)]
 
 
-def start_with_slow_controller():
-    return start_behind_link(lambda c: c.nodes[101]["address"], "controller.quorum.bootstrap.servers=")
+def start_with_slow_controller(**options):
+    return start_behind_link(lambda c: c.nodes[101]["address"], "controller.quorum.bootstrap.servers=", **options)
 
 
 @contextlib.contextmanager
@@ -118,6 +119,22 @@ def a_large_change_causes_no_election():
             link.rate = 200_000
         create_large_topics(c, 20)
         expect_eq(c.json("quorum", "status")["epoch"], epoch, "the quorum's epoch")
+
+
+@test
+def a_start_names_the_brokers_that_do_not_know_of_it():
+    with start_with_slow_controller(brokers=2, **NEVER_FENCED) as (c, link):
+        is_open = threading.Event()
+        link.on_bytes = lambda n: is_open.wait(120)
+        try:
+            for command in (("restart", "2"), ("up",)):
+                c.kill(2)
+                warning = c.weir("local", *command).stderr
+                expect(re.search("the metadata of brokers? 1.* is behind", warning), f"local {command[0]}: {warning!r}")
+                c.refresh()
+        finally:
+            is_open.set()
+        wait_for(lambda: "is behind" not in c.weir("local", "up").stderr, 30, "broker 1 to catch up")
 
 
 @contextlib.contextmanager

@@ -126,9 +126,11 @@ static int bring_up(struct local *l, struct before *before, int64_t *controller_
 	remember(l, image, before);
 	image_put(image);
 	if ((code = start_missing(l, true, before, &n)) ||
-	    (code = wait_all(l, before, deadline_ms)))
+	    (code = wait_all(l, before, deadline_ms)) ||
+	    (code = wait_started_controllers(l, before, deadline_ms)))
 		return code;
-	return wait_started_controllers(l, before, deadline_ms);
+	local_wait_for_metadata(l);
+	return CLI_OK;
 }
 
 /* A new cluster that cannot start would stand in the way of the next try with other options. */
@@ -257,9 +259,12 @@ static int restart_node(struct local *l, struct local_node *n)
 	deadline_ms = cli_now_ms() + cli->timeout_ms; /* the stop may have used up the first */
 	code = n->is_broker ? wait_brokers(l, &before, deadline_ms)
 			    : wait_one_controller(l, &before, deadline_ms);
-	if (!code)
-		local_tell(cli, "started", n, cli_now_ms() - began_ms);
-	return code;
+	if (code)
+		return code;
+	if (n->is_broker)
+		local_wait_for_metadata(l);
+	local_tell(cli, "started", n, cli_now_ms() - began_ms);
+	return CLI_OK;
 }
 
 /* A file system without locks is no reason to refuse. */
@@ -612,31 +617,6 @@ static int missing(struct local *l, const struct image *image, const struct befo
 	return n;
 }
 
-static bool is_any_started_behind(const struct local *l, const struct before *before,
-				  const Weir__ControllerState *state, int64_t offset)
-{
-	for (size_t k = 0; k < state->n_brokers; k++)
-		for (int i = l->n_controllers; i < l->n_nodes; i++)
-			if (before->started[i] && l->nodes[i].id == state->brokers[k]->id &&
-			    state->brokers[k]->metadata_offset < offset)
-				return true;
-	return false;
-}
-
-/* A broker learns of an unfencing a little after the controller.  Until then its Metadata omits
- * that broker, and librdkafka fails the requests that it has sent there. */
-static void wait_for_metadata(struct local *l, const struct before *before, int64_t deadline_ms)
-{
-	const Weir__ControllerState *state = local_describe_controller(l, deadline_ms);
-	int64_t offset = state ? state->committed : 0;
-
-	while (state && is_any_started_behind(l, before, state, offset) &&
-	       cli_now_ms() < deadline_ms) {
-		cli_sleep_ms(LOOK_EVERY_MS);
-		state = local_describe_controller(l, deadline_ms);
-	}
-}
-
 static int wait_brokers(struct local *l, const struct before *before, int64_t deadline_ms)
 {
 	int which = 0, left, code;
@@ -649,10 +629,8 @@ static int wait_brokers(struct local *l, const struct before *before, int64_t de
 			local_look(l);
 		left = image ? missing(l, image, before, &which) : 1;
 		image_put(image);
-		if (left == 0) {
-			wait_for_metadata(l, before, i64_min(deadline_ms, cli_now_ms() + ASK_MS));
+		if (left == 0)
 			return CLI_OK;
-		}
 		if ((code = check_alive(l, before)))
 			return code;
 		if (cli_now_ms() >= deadline_ms)

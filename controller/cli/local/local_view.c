@@ -1,12 +1,17 @@
 /* local_view.c - reads a local cluster's state directly from its controller. */
 #include "controller/cli/local/local_view.h"
 #include "common/base/text.h"
+#include "controller/cli/base/out.h"
 #include "controller/cli/client/client_conf.h"
 #include "controller/cli/client/link.h"
 #include "controller/cli/client/profile.h"
 #include "controller/cli/client/secret.h"
 
+#include <stdio.h>
+
 #define ASK_MS 3000
+#define METADATA_WAIT_MS 2000
+#define METADATA_POLL_MS 10
 
 static int find_leader(struct cli *, struct local *, const char *partition, struct local_node **);
 
@@ -54,7 +59,7 @@ struct image *local_image(struct local *l, int64_t deadline_ms)
 	return view_fold(response->snapshot);
 }
 
-const Weir__ControllerState *local_describe_controller(struct local *l, int64_t deadline_ms)
+static const Weir__ControllerState *describe_controller(struct local *l, int64_t deadline_ms)
 {
 	Weir__DescribeController describe = WEIR__DESCRIBE_CONTROLLER__INIT;
 	Weir__Request request = WEIR__REQUEST__INIT;
@@ -70,7 +75,7 @@ const Weir__ControllerState *local_describe_controller(struct local *l, int64_t 
 
 struct image *local_read_current_image(struct local *l, int64_t deadline_ms)
 {
-	const Weir__ControllerState *state = local_describe_controller(l, deadline_ms);
+	const Weir__ControllerState *state = describe_controller(l, deadline_ms);
 
 	return state && state->committed >= state->log_end ? local_image(l, deadline_ms) : NULL;
 }
@@ -95,6 +100,51 @@ static struct local_node *find(struct local *l, int32_t id)
 		if (l->nodes[i].id == id)
 			return &l->nodes[i];
 	return NULL;
+}
+
+/* A paused or disconnected broker cannot catch up, so it does not count. */
+static int list_lagging_brokers(struct local *l, const Weir__ControllerState *state, int64_t offset,
+				int32_t ids[static LOCAL_NODES_MAX])
+{
+	int n = 0;
+
+	for (size_t i = 0; i < state->n_brokers && n < LOCAL_NODES_MAX; i++) {
+		const Weir__BrokerState *b = state->brokers[i];
+		const struct local_node *node = find(l, b->id);
+
+		if (node && node->state == LOCAL_RUNNING && b->connected &&
+		    b->metadata_offset < offset)
+			ids[n++] = b->id;
+	}
+	return n;
+}
+
+void local_wait_for_metadata(struct local *l)
+{
+	int64_t deadline_ms = cli_now_ms() + METADATA_WAIT_MS, offset = -1;
+	int32_t ids[LOCAL_NODES_MAX];
+	int n_lagging = 0;
+
+	local_look(l);
+	for (; cli_now_ms() < deadline_ms; cli_sleep_ms(METADATA_POLL_MS)) {
+		const Weir__ControllerState *state = describe_controller(l, deadline_ms);
+
+		if (!state)
+			continue;
+		if (offset < 0)
+			offset = state->committed;
+		if ((n_lagging = list_lagging_brokers(l, state, offset, ids)) == 0)
+			return;
+	}
+	if (n_lagging == 0)
+		fputs("note: could not check that the brokers know each other: the controller does "
+		      "not respond\n",
+		      stderr);
+	else
+		fprintf(stderr,
+			"warning: the metadata of %s %s is behind, so clients may not find all "
+			"brokers there yet; see: weir brokers list\n",
+			n_lagging == 1 ? "broker" : "brokers", text_of_ids(l->cli, ids, n_lagging));
 }
 
 /* "controller-101" and "broker-2", as their folders are called, are the nodes 101 and 2. */

@@ -12,8 +12,10 @@ struct image *local_image(struct local *, int64_t deadline_ms);
 /* The same, but NULL until the controller has committed its whole log: right after its start it
  * serves older metadata. */
 struct image *local_read_current_image(struct local *, int64_t deadline_ms);
-/* NULL: the active controller does not respond. */
-const Weir__ControllerState *local_describe_controller(struct local *, int64_t deadline_ms);
+/* Waits briefly until the running brokers have the committed metadata, and warns of those that do
+ * not.  A broker learns of an unfencing after the controller.  Until then its Metadata omits the
+ * unfenced broker, and librdkafka fails the requests that it has sent there. */
+void local_wait_for_metadata(struct local *);
 /* Whether the controller responds in time, even with an error. */
 bool local_probe_controller(struct local *, const struct local_node *, int64_t deadline_ms);
 /* Opens the cluster, looks at its processes and finds the node that the arguments name: an id, or
