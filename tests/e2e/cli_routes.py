@@ -190,8 +190,10 @@ def the_search_for_a_node_waits_for_a_given_timeout():
         c.weir("users", "list", "--timeout", "40s", "-b", proxy.address)
 
         proxy.is_silent = True
-        for flags in ((), ("--timeout", "5s")):
+        for flags, at_least in (((), 0), (("--timeout", "4s"), 3.5)):
+            began = time.monotonic()
             done = c.weir("users", "list", *flags, "-b", proxy.address, check=False)
+            expect(time.monotonic() - began >= at_least, "the search ended before its timeout")    # load only adds time
             expect_eq(done.returncode, 3, "the exit code with a silent broker")
             expect("wait longer with --timeout" in done.stderr, f"no way out: {done.stderr}")
         refused = c.weir("users", "list", "--timeout", "1h", "-b", f"127.0.0.1:{free_base_port()}", check=False)
@@ -221,7 +223,7 @@ def a_command_waits_as_long_as_it_has_announced():
         requests, restart = itertools.count(), threading.Timer(5, c.restart, [101])
 
         def lose_controller(api):
-            """The first request has found the controller.  Without it, the command would give up after 2 s."""
+            """Kills the controller only after the search has found it: the search itself gives up after 2 s."""
             if api == "WeirControl" and next(requests) == 1:
                 c.kill(101)
                 wait_for(lambda: c.weir("users", "list", "--timeout", "0.1s", check=False).returncode, 30, "the broker to notice")

@@ -683,7 +683,7 @@ static enum err try_any_role(struct cli *cli, struct cli_link *link, struct targ
 
 /* Once a broker has responded without a controller, the remaining addresses get less time. */
 static void try_targets(struct cli *cli, struct cli_link *link, struct target *to, int n,
-			int64_t patience_ms, struct round *r)
+			int64_t patience_ms, int64_t knock_ms, struct round *r)
 {
 	struct target active;
 	struct text tried;
@@ -697,7 +697,7 @@ static void try_targets(struct cli *cli, struct cli_link *link, struct target *t
 		    apache_kafka_detect(cli, t->addr, cli_now_ms() + cli->timeout_ms))
 			r->kafka = t;
 		if (e && !r->kafka && !r->alive && !t->is_controller &&
-		    (link->has_heard || !kafka_knock(cli, t->addr, cli_now_ms() + ALIVE_MS))) {
+		    (link->has_heard || !kafka_knock(cli, t->addr, cli_now_ms() + knock_ms))) {
 			r->alive = t;
 			/* The broker may have been stalled itself, and not its controller. */
 			if (e == ERR_TIMEOUT)
@@ -737,11 +737,12 @@ static int fail_search(struct cli *cli, const struct round *r, const char *what)
 			r->met_silence ? "wait longer with --timeout, " : "");
 }
 
-/* A silent node may only be busy.  With --timeout, each further round gives it twice the time. */
+/* A silent node may only be busy.  With --timeout, each further round gives it twice the time, up
+ * to its share of the time that remains. */
 static int search(struct cli *cli, struct cli_link *link, const char *what)
 {
 	int64_t deadline_ms = cli_now_ms() + (cli_flag(cli, "timeout") ? cli->timeout_ms : 0);
-	int64_t patience_ms = i64_min(cli->timeout_ms, PROBE_MS);
+	int64_t patience_ms = i64_min(cli->timeout_ms, PROBE_MS), knock_ms = ALIVE_MS, share_ms;
 	struct target to[TARGETS_MAX];
 	struct round r;
 	int n;
@@ -749,7 +750,7 @@ static int search(struct cli *cli, struct cli_link *link, const char *what)
 	if (!link_find_targets(cli, to, &n))
 		return CLI_USAGE;
 	do {
-		try_targets(cli, link, to, n, patience_ms, &r);
+		try_targets(cli, link, to, n, patience_ms, knock_ms, &r);
 		if (r.found)
 			return CLI_OK;
 		if (r.kafka)
@@ -758,9 +759,10 @@ static int search(struct cli *cli, struct cli_link *link, const char *what)
 			return CLI_OK;
 		if (link->refusal)
 			return cli_fail(cli, CLI_UNREACHABLE, "%s: %s", what, link->refusal);
-		patience_ms = i64_min(2 * patience_ms,
-				      (deadline_ms - cli_now_ms()) / i32_max(n, 1) - ALIVE_MS);
-	} while (r.met_silence && patience_ms >= AGAIN_MS);
+		share_ms = (deadline_ms - cli_now_ms()) / i32_max(n, 1);
+		knock_ms = i64_min(ALIVE_MS, share_ms / 3);
+		patience_ms = i64_min(2 * patience_ms, share_ms - knock_ms);
+	} while (r.met_silence && knock_ms >= ASK_AGAIN_MS);
 	return cli_now_ms() < cli->connect_until_ms ? SEARCH_AGAIN : fail_search(cli, &r, what);
 }
 
