@@ -20,11 +20,14 @@ from lib.msg import Line, call
 WAIT = 30 * PATIENCE
 
 
+def dot_keys(conf):
+    return {key.replace("_", "."): value for key, value in conf.items()}
+
+
 def writer(c, name, **conf):
     base = {"bootstrap.servers": c.bootstrap, "transactional.id": name, "transaction.timeout.ms": 60000,
             "linger.ms": 0, "log_level": 0}
-    base.update({k.replace("_", "."): v for k, v in conf.items()})
-    p = Producer(base)
+    p = Producer(base | dot_keys(conf))
     p.init_transactions(WAIT)
     return p
 
@@ -32,7 +35,7 @@ def writer(c, name, **conf):
 def reader(c, group="r", isolation="read_committed", **conf):
     return Consumer({"bootstrap.servers": c.bootstrap, "group.id": group, "isolation.level": isolation,
                      "auto.offset.reset": "earliest", "enable.auto.commit": False, "enable.partition.eof": True,
-                     "log_level": 0, **conf})
+                     "log_level": 0} | dot_keys(conf))
 
 
 def read_all(c, topic, partitions, isolation="read_committed"):
@@ -325,7 +328,7 @@ class Mover(threading.Thread):
 
     def work(self):
         # A kill just before its first JoinGroup makes librdkafka wait for this refresh: see compatibility.md.
-        p, r = writer(self.c, self.name_), reader(self.c, "movers", **{"topic.metadata.refresh.interval.ms": 10000})
+        p, r = writer(self.c, self.name_), reader(self.c, "movers", topic_metadata_refresh_interval_ms=10000)
         r.subscribe(["in"])
         try:
             while not self.stop:
