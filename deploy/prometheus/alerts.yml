@@ -133,7 +133,7 @@ groups:
           summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} is nearly full, or will be in four hours"
           next: weir storage usage
       - alert: WeirCheckFails    # those that have no alert of their own
-        expr: max by (cluster, check) (weir_health_check{check!~"controllers|brokers|leaders|min.insync.replicas|margin|replication|unclean elections|disks|groups|unread records|transactions"}) > 0
+        expr: max by (cluster, check) (weir_health_check{check!~"controllers|brokers|leaders|min.insync.replicas|margin|replication|unclean elections|disks|groups|unread records|transactions|blocked partitions"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -149,7 +149,7 @@ groups:
 
       # ---- clients wait ----
       - alert: WeirTransactionHangs
-        expr: max by (cluster) (weir_health_check{check="transactions"}) == 1
+        expr: max by (cluster) (weir_health_check{check=~"transactions|blocked partitions"}) == 1
         for: 1m
         labels: {severity: warning}
         annotations:

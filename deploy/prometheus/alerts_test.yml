@@ -204,6 +204,7 @@ tests:
     input_series:
       - {series: 'weir_health_check{cluster="a", check="transactions"}', values: "1x40"}
       - {series: 'weir_health_check{cluster="b", check="transactions"}', values: "0x40"}
+      - {series: 'weir_health_check{cluster="c", check="blocked partitions"}', values: "1x40"}
       - {series: 'weir_transactions_timed_out_total{cluster="a", instance="b1"}', values: "0+1x40"}
       - {series: 'weir_transactions_timed_out_total{cluster="b", instance="b2"}', values: "0x20 1x19"}
       - {series: 'kafka_server_socket_server_metrics_failed_authentication_total{job="weir", cluster="a", instance="b1"}', values: "0+10x40"}
@@ -215,6 +216,10 @@ tests:
         alertname: WeirTransactionHangs
         exp_alerts:
           - exp_labels: {severity: warning, cluster: a}
+            exp_annotations:
+              summary: "A long-running transaction blocks read_committed consumers"
+              next: weir txn list
+          - exp_labels: {severity: warning, cluster: c}
             exp_annotations:
               summary: "A long-running transaction blocks read_committed consumers"
               next: weir txn list

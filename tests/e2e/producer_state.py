@@ -8,11 +8,13 @@ from lib import mirror
 from lib.clients import producer, send_ok
 from lib.cluster import PATIENCE, Cluster, expect, expect_eq, main, test, wait_for
 from lib.msg import call
+from clocks import wait_finding
 from mirror_copy import append, begin_transaction, make_batch, produce, read_committed, start_mirror, wait_range
 from restored_broker import stop
 from transactions import WAIT
 
 OUT_OF_ORDER = 45
+SHORT_TIMEOUT_MS = int(5000 * PATIENCE)
 SMALL = {"transaction.state.log.num.partitions": 3, "offsets.topic.num.partitions": 1, "auto.create.topics.enable": "false"}
 WARNING = "aborted a transaction whose marker is missing"
 
@@ -140,15 +142,38 @@ def a_transaction_whose_state_topic_was_deleted_is_aborted():
         lost.purge()
 
 
+def start_with_short_timeout():
+    """Two brokers, of which one coordinates all transactions."""
+    return Cluster(brokers=2, conf={**SMALL, "transaction.max.timeout.ms": SHORT_TIMEOUT_MS, "transaction.state.log.min.isr": 1,
+                                    "transaction.state.log.replication.factor": 1, "transaction.state.log.num.partitions": 1})
+
+
+def create_short_producer(c, name):
+    return producer(c, transactional_id=name, transaction_timeout_ms=SHORT_TIMEOUT_MS, socket_timeout_ms=SHORT_TIMEOUT_MS,
+                    message_timeout_ms=SHORT_TIMEOUT_MS)
+
+
+@test
+def health_names_a_blocked_partition_that_no_coordinator_reports():
+    with start_with_short_timeout() as c:
+        p = create_short_producer(c, "x")
+        p.init_transactions(WAIT)
+        coordinator = c.wait_leader("__transaction_state")
+        c.create("t", [[3 - coordinator], [3 - coordinator]])
+        p.begin_transaction()
+        send_ok(p, "t", b"open", partition=1)
+        c.kill(coordinator)
+        wait_finding(c, "blocked partitions", "warning", "wait in 1 partition(s), t-1 for")
+        c.restart(coordinator)
+        wait_for(lambda: "blocked partitions" not in c.weir("cluster", "check", check=False).stdout, 60, "the warning to end")
+        expect_eq(c.json("txn", "producers", "--open")["items"], [], "open transactions")
+
+
 @test
 def a_transaction_that_was_lost_without_a_trace_is_aborted_when_it_is_overdue():
     """Its leader is stopped while the coordinators' topic is replaced, so it sees no change."""
-    timeout_ms = int(5000 * PATIENCE)
-    conf = {**SMALL, "transaction.max.timeout.ms": timeout_ms, "transaction.state.log.replication.factor": 1,
-            "transaction.state.log.min.isr": 1, "transaction.state.log.num.partitions": 1}
-    with Cluster(brokers=2, conf=conf) as c:
-        lost, later = (producer(c, transactional_id=name, transaction_timeout_ms=timeout_ms, socket_timeout_ms=timeout_ms,
-                                message_timeout_ms=timeout_ms) for name in "xy")
+    with start_with_short_timeout() as c:
+        lost, later = (create_short_producer(c, name) for name in "xy")
         lost.init_transactions(WAIT)
         leader = 3 - c.wait_leader("__transaction_state")
         c.create("t", [[leader]])

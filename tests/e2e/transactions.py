@@ -258,17 +258,17 @@ def health_names_a_transaction_that_holds_readers_up():
         for n in range(2):
             p.produce("orders", "x", partition=n)
         p.flush(WAIT)
-        expect("block consumers" in finding(c), "a young one is no finding")
-        wait_for(lambda: "weir txn abort payments" in finding(c), 20, "it is named, with the way out")
-        expect("and 1 more partition" in finding(c), "where readers wait")
+        expect_eq(finding(c)["result"], "ok", "the check with a young transaction")
+        wait_for(lambda: "weir txn abort payments" in finding(c)["detail"], 20, "it is named, with the way out")
+        expect("and 1 more partition" in finding(c)["detail"], "where readers wait")
         expect(c.weir("cluster", "health").stdout.startswith("HEALTHY"), "the cluster does its part")
         c.weir("txn", "abort", "payments", "--yes")
-        expect("block consumers" in finding(c), "nothing is open any more")
+        expect_eq(finding(c)["result"], "ok", "the check after the abort")
 
 
 def finding(c):
     items = c.json("cluster", "check", check=False)["items"]
-    return next(i["detail"] for i in items if i["check"] == "transactions")
+    return next(i for i in items if i["check"] == "transactions")
 
 
 @test

@@ -181,6 +181,7 @@ struct partition {
 	int32_t lost_epoch; /* of the last unclean election; 0: none */
 	int64_t checked_coordinator_losses; /* txn_orphans.h */
 	int64_t watched_end, watched_ms;    /* the same: this leader's log end at that time */
+	int64_t overdue_checked_ms;         /* the same */
 	struct following follow;
 	struct reconcile reconcile;
 	struct report *report;  /* of what it lost, or NULL (replica_report.h) */

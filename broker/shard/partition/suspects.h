@@ -1,7 +1,8 @@
 /* suspects.h - the partitions that may be failing their clients.
  *
  * tasks/service_check.c visits only these, so idle partitions cost nothing.  A partition becomes a
- * suspect when its role changes or a write waits or fails, until a check finds nothing wrong. */
+ * suspect when its role changes, a write waits or fails, or a transaction stays open, until a check
+ * finds nothing wrong. */
 #pragma once
 #include "broker/core/partition/outage.h"
 #include "common/base/list.h"

@@ -11,6 +11,7 @@
 #include "broker/shard/serve/txn_verify.h"
 #include "broker/shard/tasks/pass.h"
 #include "common/base/log.h"
+#include "common/meta/health/findings.h"
 #include "common/meta/restoring.h"
 
 static struct txn_orphans *get_orphans(const struct partition *p)
@@ -131,23 +132,41 @@ void txn_orphans_find(struct partition *p)
 	}
 }
 
-/* By this leader's own clock: the producers choose the timestamps of their records. */
+/* Whether a transaction that was open at watched_ms is still open.  Ages are by this leader's own
+ * clock: the producers choose the timestamps of their records. */
+static bool has_watched_txn(const struct partition *p)
+{
+	int64_t first_open = partition_is_leader(p) ? producers_first_open(&p->producers) : -1;
+
+	return first_open >= 0 && first_open < p->watched_end &&
+	       may_have_orphans(p, image_topic_by_id(p->shard->image, p->topic_id));
+}
+
+int64_t txn_orphans_measure_blocked_ms(const struct partition *p)
+{
+	int64_t open_ms = has_watched_txn(p) ? env_mono_ms(p->shard->env) - p->watched_ms : -1;
+	int64_t timeout_ms = p->shard->broker->conf->txn_timeout_max_ms;
+
+	return findings_is_txn_long(open_ms, timeout_ms) ? open_ms : -1;
+}
+
 void txn_orphans_find_overdue(struct partition *p)
 {
-	int64_t first_open = producers_first_open(&p->producers), now_ms;
+	int64_t now_ms;
 
-	if (first_open < 0 || !partition_is_leader(p))
+	if (producers_first_open(&p->producers) < 0 || !partition_is_leader(p))
 		return;
 	now_ms = env_mono_ms(p->shard->env);
-	if (first_open >= p->watched_end ||
-	    !may_have_orphans(p, image_topic_by_id(p->shard->image, p->topic_id))) {
+	if (!has_watched_txn(p)) {
 		p->watched_end = plog_end(p->log);
-		p->watched_ms = now_ms;
+		p->watched_ms = p->overdue_checked_ms = now_ms;
 	}
-	if (now_ms - p->watched_ms < p->shard->broker->conf->txn_timeout_max_ms ||
+	if (txn_orphans_measure_blocked_ms(p) >= 0)
+		suspects_add(p);
+	if (now_ms - p->overdue_checked_ms < p->shard->broker->conf->txn_timeout_max_ms ||
 	    partition_know_producers(p))
 		return;
-	p->watched_ms = now_ms;
+	p->overdue_checked_ms = now_ms;
 	MAP_FOR (slot, &p->producers.by_id) {
 		const struct producer_entry *e = slot->value;
 

@@ -35,6 +35,9 @@ struct txn_orphans { /* of a shard */
 
 void txn_orphans_find(struct partition *);
 void txn_orphans_find_overdue(struct partition *); /* called periodically */
+/* For how long at least a transaction has been open under this leader, if that deserves a warning;
+ * otherwise -1. */
+int64_t txn_orphans_measure_blocked_ms(const struct partition *);
 void txn_orphans_note_image(struct shard *);
 void txn_orphans_resume(struct partition *); /* a marker may have waited for the log */
 void txn_orphans_forget(struct partition *, enum kerr);

@@ -5,6 +5,7 @@
 #include "broker/shard/partition/listener.h"
 #include "broker/shard/partition/partition.h"
 #include "broker/shard/serve/delayed_produce.h"
+#include "broker/shard/serve/txn_orphans.h"
 #include "common/base/spin.h"
 #include "common/base/words.h"
 #include "common/meta/topic_names.h"
@@ -15,8 +16,14 @@
 #define TURN_PARTITIONS 256
 #define SILENCE_STEP_MS_MAX 1000 /* a pause of the whole process is no shard's silence */
 
-/* SERVICE_HIDING only casts doubt on SERVICE_SERVING: the records may never have been committed. */
-enum service { SERVICE_WRITES, SERVICE_COMMITS, SERVICE_SERVING, SERVICE_HIDING, SERVICES };
+enum service {
+	SERVICE_WRITES,
+	SERVICE_COMMITS,
+	SERVICE_SERVING,
+	SERVICE_HIDING,  /* only casts doubt on serving: the records may be uncommitted */
+	SERVICE_BLOCKED, /* by an open transaction; only a warning, since a client may intend it */
+	SERVICES
+};
 
 static const struct {
 	enum node_check check;
@@ -147,6 +154,7 @@ static bool check_partition(struct partition *p)
 {
 	struct problem problem = { explain_unserved(p), 0, -1 };
 	int64_t now_ms = i64_max(env_mono_ms(p->shard->env), 1);
+	int64_t blocked_ms = txn_orphans_measure_blocked_ms(p);
 
 	if (problem.why) {
 		if (p->suspect.unserved_ms == 0)
@@ -162,8 +170,10 @@ static bool check_partition(struct partition *p)
 		count_problem(p, SERVICE_COMMITS, problem);
 	else if (partition_is_leader(p))
 		count_problem(p, SERVICE_WRITES, problem);
+	count_problem(p, SERVICE_BLOCKED,
+		      (struct problem){ "a transaction is open", blocked_ms, -1 });
 	if (!replica_hides_records(&p->replica))
-		return problem.why != NULL;
+		return problem.why != NULL || blocked_ms >= 0;
 	count_problem(p, SERVICE_HIDING, (struct problem){ "hidden records", 1, -1 });
 	return true;
 }
@@ -342,4 +352,10 @@ void service_check_report(struct broker *b, struct arena *mem, Weir__NodeFinding
 		else
 			findings_add(mem, all, services[i].check, GRADE_OK, "%s", services[i].ok);
 	}
+	if (sums[SERVICE_BLOCKED].n_partitions > 0)
+		findings_add(
+			mem, all, CHECK_BLOCKED_PARTITIONS, GRADE_WARNING,
+			"broker %d: read_committed consumers wait in %s. If weir txn list does "
+			"not show it as open, see \"Missing transaction markers\" in failures.md",
+			b->conf->node_id, describe_summary(mem, &sums[SERVICE_BLOCKED]));
 }

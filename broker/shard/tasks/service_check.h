@@ -1,5 +1,5 @@
-/* service_check.h - the health checks "writes", "commits" and "serving": what happens to the
- * requests for the partitions that this broker leads.
+/* service_check.h - the health checks "writes", "commits", "serving" and "blocked partitions":
+ * whether the partitions that this broker leads serve their requests.
  *
  * Each shard checks its suspects (partition/suspects.h) and publishes a summary.  Shard 0 reports
  * the summaries, and names a shard that has stopped checking.  A write to a coordinator's partition

@@ -28,11 +28,13 @@ const struct node_check_info node_checks[NODE_CHECKS] = {
 	[CHECK_DEAD_LETTERS] = { "dead letters", NULL, NULL },
 	[CHECK_AUDIT] = { "audit log", NULL, "audit --category gap" },
 	[CHECK_BALANCE] = { "balance", NULL, "balancer plan" },
+	[CHECK_BLOCKED_PARTITIONS] = { "blocked partitions", NULL, "txn list" },
 	[CHECK_GROUPS] = { "groups", "none is known to be stuck", "groups lag" },
 	[CHECK_OFFSETS] = { "committed offsets", "none is about to expire", NULL },
 	[CHECK_UNREAD_RECORDS] = { "unread records", "none is known to have been deleted",
 				   "groups lag -o wide" },
-	[CHECK_TRANSACTIONS] = { "transactions", "none is known to block consumers", "txn list" },
+	[CHECK_TRANSACTIONS] = { "transactions", "coordinators report none that block consumers",
+				 "txn list" },
 };
 
 Weir__NodeFindings *findings_new(struct arena *mem)

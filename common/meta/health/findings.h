@@ -35,6 +35,7 @@ enum node_check {
 	CHECK_DEAD_LETTERS,
 	CHECK_AUDIT,
 	CHECK_BALANCE,
+	CHECK_BLOCKED_PARTITIONS, /* as their leaders see them: no coordinator may know the cause */
 	CHECK_GROUPS, /* from here on: BrokerCondition.client_findings */
 	CHECK_OFFSETS,
 	CHECK_UNREAD_RECORDS,
@@ -64,6 +65,7 @@ Weir__NodeFinding *findings_get(const Weir__NodeFindings *, enum node_check);
 /* findings_clients.c: the rules for groups and transactions, shared by brokers and `weir`. */
 void findings_check_group(struct arena *, Weir__NodeFindings *, const Weir__GroupLag *);
 #define FINDINGS_TXN_MIN_MS 5000 /* a younger transaction is never reported */
+bool findings_is_txn_long(int64_t open_ms, int64_t timeout_ms);
 struct txn_summary {
 	struct str id, topic; /* the topic and number of its first partition */
 	int32_t partition, n_partitions;

@@ -66,13 +66,17 @@ void findings_check_group(struct arena *mem, Weir__NodeFindings *all, const Weir
 
 /* Most transactions last for milliseconds, but some programs keep theirs open for minutes.  So
  * "long" is half of the timeout that the client asked for, and five minutes at most. */
+bool findings_is_txn_long(int64_t open_ms, int64_t timeout_ms)
+{
+	return open_ms >= FINDINGS_TXN_MIN_MS && open_ms >= i64_min(timeout_ms / 2, TXN_LONG_MS);
+}
+
 void findings_check_txn(struct arena *mem, Weir__NodeFindings *all, const struct txn_summary *t)
 {
 	int32_t more = t->n_partitions - 1;
 	const char *id, *others = "";
 
-	if (more < 0 || t->open_ms < FINDINGS_TXN_MIN_MS ||
-	    t->open_ms < i64_min(t->timeout_ms / 2, TXN_LONG_MS))
+	if (more < 0 || !findings_is_txn_long(t->open_ms, t->timeout_ms))
 		return;
 	id = shorten_name(mem, t->id.at, t->id.n);
 	if (more > 0)
