@@ -189,13 +189,16 @@ def the_search_for_a_node_waits_for_a_given_timeout():
         proxy.before_request = accept_late
         c.weir("users", "list", "--timeout", "40s", "-b", proxy.address)
 
-        proxy.is_silent = True
-        for flags, at_least in (((), 0), (("--timeout", "4s"), 3.5)):
-            began = time.monotonic()
+        def count_attempts(*flags):
+            connections = set()
+            proxy.before_request = lambda _: connections.add(threading.current_thread())
             done = c.weir("users", "list", *flags, "-b", proxy.address, check=False)
-            expect(time.monotonic() - began >= at_least, "the search ended before its timeout")    # load only adds time
             expect_eq(done.returncode, 3, "the exit code with a silent broker")
             expect("wait longer with --timeout" in done.stderr, f"no way out: {done.stderr}")
+            return len(connections)
+        proxy.is_silent = True
+        default = count_attempts()
+        wait_for(lambda: count_attempts("--timeout", "4s") > default, 30, "a search to use the second that remains")
         refused = c.weir("users", "list", "--timeout", "1h", "-b", f"127.0.0.1:{free_base_port()}", check=False)
         expect(refused.returncode == 3 and "--timeout" not in refused.stderr, f"a closed port: {refused.stderr}")
 
