@@ -35,7 +35,7 @@ enum node_check {
 	CHECK_DEAD_LETTERS,
 	CHECK_AUDIT,
 	CHECK_BALANCE,
-	CHECK_BLOCKED_PARTITIONS, /* as their leaders see them: no coordinator may know the cause */
+	CHECK_BLOCKED_PARTITIONS, /* from leaders, since a coordinator can lose a transaction */
 	CHECK_GROUPS, /* from here on: BrokerCondition.client_findings */
 	CHECK_OFFSETS,
 	CHECK_UNREAD_RECORDS,
