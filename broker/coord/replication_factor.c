@@ -76,10 +76,10 @@ static void answered(struct ctl_call *call)
 	struct asked *x = CONTAINER_OF(call, struct asked, call);
 
 	if (call->code != KERR_NONE)
-		log_warn("group",
-			 "the replication factor of an internal topic could not be raised; the "
-			 "broker retries",
-			 F_Z("error", kerr_name(call->code)), F_STR("message", call->message));
+		log_warn_if(call->code != KERR_NOT_CONTROLLER, "group",
+			    "the replication factor of an internal topic could not be raised; the "
+			    "broker retries",
+			    F_Z("error", kerr_name(call->code)), F_STR("message", call->message));
 	arena_fini(&x->arena);
 	mem_free(x);
 }

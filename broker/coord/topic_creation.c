@@ -129,10 +129,11 @@ static void on_response(struct ctl_call *call)
 	if (code == KERR_NONE || code == KERR_TOPIC_ALREADY_EXISTS) {
 		c->refused[0] = '\0';
 	} else {
-		if (strcmp(c->refused, name) != 0)
-			log_warn("share", "a topic cannot be created; the broker retries",
-				 F_Z("topic", name), F_Z("error", kerr_name(code)),
-				 F_STR("message", why));
+		if (strcmp(c->refused, name) != 0 || !str_has_prefix(why, str_of(c->why)))
+			log_warn_if(code != KERR_NOT_CONTROLLER, "share",
+				    "a topic cannot be created; the broker retries",
+				    F_Z("topic", name), F_Z("error", kerr_name(code)),
+				    F_STR("message", why));
 		(void)snprintf(c->refused, sizeof(c->refused), "%s", name);
 		(void)snprintf(c->why, sizeof(c->why), "%.*s", (int)why.n, why.at);
 	}

@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 from confluent_kafka import Consumer, KafkaException, Producer
 
 from lib.cluster import Cluster, expect, expect_eq, main, test, wait_for
+from lib.msg import call
 
 ROUNDS = 200_000    # of a client's loop: far more than the test takes
 # True warnings about a machine that is too busy to run the processes in time.
@@ -106,6 +107,19 @@ def planned_operations_log_no_warning() -> None:
         wait_for(lambda: any(re.search("WARN .* broker fenced broker=1 ", c.log_text(n)) for n in controllers), 90,
                  "a crash to be logged as a warning")
         expect("no longer the active controller" in "".join(map(c.log_text, controllers)), "no controller has handed over")
+
+
+@test
+def a_request_that_finds_no_controller_logs_no_warning() -> None:
+    """As in the last moment of a broker's shutdown, or between two active controllers."""
+    with Cluster(brokers=1) as c:
+        c.kill(101)
+        wait_for(lambda: "no active controller" in c.log_text(1), 30, "the broker to notice")
+        call(c, "FindCoordinator", 3, key="x", key_type=1)
+        call(c, "InitProducerId", 1, transactional_id=None)
+        for message in ("internal topic cannot be created", "did not allocate producer ids"):
+            expect_eq({line.split()[1] for line in c.log_text(1).splitlines() if message in line}, {"INFO"}, f"levels of {message!r}")
+        wait_for(lambda: re.search("WARN .* no active controller", c.log_text(1)), 60, "a lasting outage to be logged as a warning")
 
 
 if sys.argv[1:2] == ["--client"]:

@@ -74,9 +74,11 @@ void coordinator_topic_log_failure(struct forward *f, struct str home)
 		return;
 	if (t) /* health reports a missing controller by itself */
 		service_check_note_missing_topic(f->q->shard, home);
-	log_warn("group", "the coordinators' internal topic cannot be created",
-		 F_STR("topic", home), F_Z("error", kerr_name(code)),
-		 F_STR("message", t ? str_of(t->message) : f->call.message));
+	/* The client retries, and the controller link warns by itself of an outage that lasts. */
+	log_warn_if(code != KERR_NOT_CONTROLLER, "group",
+		    "the coordinators' internal topic cannot be created", F_STR("topic", home),
+		    F_Z("error", kerr_name(code)),
+		    F_STR("message", t ? str_of(t->message) : f->call.message));
 }
 
 /* Whatever the controller said, the newest image tells whether the topic is there. */

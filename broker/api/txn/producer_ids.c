@@ -128,8 +128,9 @@ static bool take_block(struct producer_ids *p, const struct ctl_call *c)
 
 	if (c->code != KERR_NONE || !c->response ||
 	    c->response->body_case != WEIR__RESPONSE__BODY_ALLOCATED_PRODUCER_IDS) {
-		log_warn("producer", "the controller did not allocate producer ids",
-			 F_Z("error", kerr_name(c->code)), F_STR("why", c->message));
+		log_warn_if(c->code != KERR_NOT_CONTROLLER, "producer",
+			    "the controller did not allocate producer ids",
+			    F_Z("error", kerr_name(c->code)), F_STR("why", c->message));
 		return false;
 	}
 	got = c->response->allocated_producer_ids;
