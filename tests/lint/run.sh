@@ -88,7 +88,8 @@ else
 fi
 
 # log.level refuses areas that no line has, and must know those that some have.
-grep -hozE 'log_(error|warn|info|debug)\([[:space:]]*"[a-z_]+"' $(echo "$c_files" | grep -v '^tests/') |
+grep -hozE 'log_((error|warn|info|debug)\([[:space:]]*|warn_if\([^";]*)"[a-z_]+"' \
+	$(echo "$c_files" | grep -v '^tests/') |
 	tr '\0' '\n' | grep -o '"[a-z_]*"' | sort -u >"$tmp/areas"
 sed -n '/areas\[\] = {/,/};/p' common/base/log_level.c | grep -o '"[a-z_]*"' | sort -u |
 	diff "$tmp/areas" - | sed -n 's/^[<>]/common\/base\/log_level.c: areas and log lines differ:/p' >"$tmp/out"
